@@ -11,7 +11,7 @@ import {
   withdrawApproval,
 } from "../../target/approvals-package/dist/index.js";
 import { acceptDevice, listDevices, retireDevice } from "../../target/client-package/dist/app.js";
-import { Outbox } from "../../target/client-package/dist/app/delivery/outbox.js";
+import { approvalPartsOf, buildApprovalParts } from "../../target/client-package/dist/app/approvals/parts.js";
 import { leave, ORDER, parties, requestOn } from "../support/approval_parties.mjs";
 import { texts } from "../support/machine.mjs";
 import { until } from "../support/until.mjs";
@@ -121,7 +121,7 @@ test("an asker whose values are full refuses new requests, and still ends an ope
 async function reply(asker, { address: to }, text) {
   const payload = { kind: "message", content: [{ type: "text", text }] };
   const entry = { to, key: `reply-${text}`, payload, until: asker.now() + 3_600_000, payer: asker.address };
-  await (await asker.part(Outbox).add({ ...entry, waiting: { [to]: asker.address } })).result;
+  await (await approvalPartsOf(asker).outbox.add({ ...entry, waiting: { [to]: asker.address } })).result;
 }
 
 test("a device that is away gets the replies that fit into its window, and then only the latest", async (t) => {
@@ -139,7 +139,7 @@ test("a reply that can never be sent is reported once, and leaves the outbox", a
   const asker = await program(t, "blocking");
   const blocked = await program(t, "blocked");
   const codes = [];
-  asker.part(Outbox).report = ({ code }) => codes.push(code);
+  buildApprovalParts(asker, { onError: ({ code }) => codes.push(code) }).start();
   await asker.block(blocked.address);
   await reply(asker, blocked, "thanks");
   assert.deepEqual([codes, await asker.values.list("delivery/entries/")], [["blocked"], []]);

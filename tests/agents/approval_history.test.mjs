@@ -12,6 +12,8 @@ import {
   withdrawApproval,
 } from "../../target/approvals-package/dist/index.js";
 import { unseenPosts } from "../../target/client-package/dist/app/notifications/unseen.js";
+import { openRequests } from "../../target/client-package/dist/app/approvals/push.js";
+import { partsOf } from "../../target/client-package/dist/app/parts.js";
 import { makeReceipt, signStatement } from "../../target/client-package/dist/app/receipt/statements.js";
 import { Endpoint, readFiles } from "../../target/client-package/dist/node.js";
 import { Deployment } from "../support/deployment.mjs";
@@ -201,7 +203,7 @@ test("a former asker's receipts come from the route and the store, its open requ
     JSON.stringify(await Array.fromAsync(endpoint.history("agent:old"))).includes("by a thief"),
   );
   // A service worker reads every known agent's posts.
-  await unseenPosts(endpoint, async ({ posts }) => assert.equal(posts.size, 0));
+  await unseenPosts(partsOf(endpoint), async ({ posts }) => assert.equal(posts.size, 0), openRequests);
   await approvals(endpoint).load();
   const state = await list.load();
   assert.deepEqual(statuses(state), { "from the route": "withdrawn", open: "unknown" });

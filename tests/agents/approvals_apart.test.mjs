@@ -180,3 +180,21 @@ test("an asker that is offline withdraws a request without waiting for its conve
   assert.equal((await withdrawApproval(shop, ORDER.key)).outcome, "withdrawn");
   assert.match(lines.join("\n"), /not read before an outcome .*the endpoint is offline/);
 });
+
+test("`settled` waits for a decision that is still being signed", async (t) => {
+  const asker = await program(t, "hasty");
+  const result = requestApproval(asker, "user:hal", ORDER);
+  const laptop = await device(t, "hal");
+  const request = await requestOn(laptop, asker);
+  await laptop.settled({ quietMs: 0 });
+  const sign = laptop.signatures.signStatement.bind(laptop.signatures);
+  const mayBeSigned = Promise.withResolvers();
+  t.mock.method(laptop.signatures, "signStatement", (json) => mayBeSigned.promise.then(() => sign(json)));
+  const approved = request.approve();
+  const left = leave(laptop);
+  // By the end of this lookup, a `settled` that overlooks the decision has closed the endpoint.
+  await laptop.isRegistered("agent:nobody");
+  mayBeSigned.resolve();
+  await Promise.all([approved, left]);
+  assert.equal((await result).outcome, "approved");
+});

@@ -3,9 +3,14 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { after, afterEach, before, test } from "node:test";
-import { approvals, requestApproval, withdrawApproval } from "../../target/approvals-package/dist/index.js";
+import {
+  approvals,
+  requestApproval,
+  submitApproval,
+  withdrawApproval,
+} from "../../target/approvals-package/dist/index.js";
 import { conversation, judgePost, listDevices, retireDevice, serve } from "../../target/client-package/dist/app.js";
-import { Asker } from "../../target/client-package/dist/app/approvals/asker.js";
+import { partsOf } from "../../target/client-package/dist/app/parts.js";
 import { unseenPosts } from "../../target/client-package/dist/app/notifications/unseen.js";
 import { contentText, Endpoint, readContent } from "../../target/client-package/dist/node.js";
 import { helloContent } from "../../target/client-package/dist/rules/approvals/format.js";
@@ -97,7 +102,7 @@ test("`serve` and notifications take the text of a message of 0.4.0, and skip it
   await older.send(reader.address, message("my words"));
   await hasText(reader, older.address, "my words");
   const notified = [];
-  await unseenPosts(reader, async ({ posts }) => void notified.push(...posts.keys()));
+  await unseenPosts(partsOf(reader), async ({ posts }) => void notified.push(...posts.keys()));
   const handled = [];
   const serving = serve(reader, (message) => void handled.push(message));
   await until("an empty inbox", async () => (await reader.inbox().next()).done);
@@ -109,11 +114,13 @@ test("`serve` and notifications take the text of a message of 0.4.0, and skip it
     );
 });
 
-test("`serve` acknowledges a hello only after the approvals have taken it", async (t) => {
+test("`serve` acknowledges a hello only after a consumer with a claim has taken it", async (t) => {
   const greeter = await device(t, "greeter", "laptop");
   const bank = await program(t, "bank");
   const events = [];
-  t.mock.method(bank.part(Asker), "take").mock.mockImplementationOnce(() => Promise.reject(new Error("not now")));
+  const take = t.mock.fn(async () => undefined);
+  take.mock.mockImplementationOnce(() => Promise.reject(new Error("not now")));
+  partsOf(bank).reader.claim(take);
   const serving = serve(bank, () => undefined, { onEvent: ({ kind }) => void events.push(kind) });
   await greeter.send(bank.address, helloContent(greeter.now()));
   await until("the acknowledgment", () => events.includes("acknowledged"));
@@ -240,4 +247,30 @@ test("a device that was seen retired stays so after the backend is restored from
   assert.deepEqual(await states(), ["active", "retired"]);
   const judgement = await judgePost(keeper, stolen.address, { author: stolen.address, content: [] });
   assert.deepEqual(judgement, { kind: "message", from: phone.user, device: "retired" });
+});
+
+test("a backlog of chat behind a handler that never returns delays no rejection", async (t) => {
+  const laptop = await device(t, "chatty", "laptop");
+  const desk = await program(t, "swamped");
+  const result = requestApproval(desk, "user:chatty", { key: "refund", text: "Refund?" });
+  const request = await approvals(laptop, { from: [desk.address] }).next();
+  const handler = t.mock.fn(() => new Promise(() => undefined));
+  const serving = serve(desk, handler);
+  await Promise.all(Array.from({ length: 20 }, (_, index) => laptop.send(desk.address, `chat ${index}`)));
+  await until("the first message in the handler", () => handler.mock.callCount() > 0);
+  await request.reject();
+  assert.equal((await result).outcome, "rejected");
+  assert.equal(handler.mock.callCount(), 1);
+  await Promise.all([desk.close(), serving]);
+});
+
+test("without the approvals' handler, a request keeps the plain notification, and its text is not shown", async (t) => {
+  const laptop = await device(t, "unready", "laptop");
+  const desk = await program(t, "asking");
+  await laptop.accept(desk.address);
+  await submitApproval(desk, "user:unready", { key: "refund", text: "Refund?" });
+  await until("the request", async () => !(await laptop.inbox().next()).done);
+  const shown = [];
+  await unseenPosts(partsOf(laptop), async ({ posts, others }) => void shown.push(posts.size, others));
+  assert.deepEqual(shown, [0, "plain"]);
 });

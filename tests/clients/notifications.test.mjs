@@ -23,6 +23,7 @@ beforeEach(() => {
 
 const push = (navigate) =>
   Tray.open({ data: { text: () => JSON.stringify({ notification: { title: "News", navigate } }) } });
+const unseen = (posts) => ({ posts: new Map(posts.map((one) => [one, one.address])), others: "none" });
 const post = (hash, text) => ({ hash, address: "agent:alice", content: [{ text }] });
 const careless = ({ content }) => ({ title: content[0].text.trim(), body: "" });
 const titles = () => Array.from(showing.values(), ({ title }) => title);
@@ -30,7 +31,7 @@ const titles = () => Array.from(showing.values(), ({ title }) => title);
 test("a click opens only a page of the app, whatever address the deployment has pushed", async () => {
   const foreign = ["https://evil.example/", "https://app.example.org/", "https://app.example@evil.example/", "//a/", 7];
   for (const navigate of ["https://app.example/inbox", ...foreign]) {
-    await (await push(navigate)).add([post("a", "hello")], careless, false);
+    await (await push(navigate)).update(unseen([post("a", "hello")]), careless);
     await Tray.follow(showing.get("conclave a"));
   }
   assert.deepEqual(opened, ["https://app.example/inbox", ...foreign.map(() => HOME)]);
@@ -81,11 +82,11 @@ test("a click on the app's own notification is left to the app, also if its tag 
 });
 
 test("a post that the app cannot word keeps the plain notification, and hides no other post", async () => {
-  await (await push(HOME)).add([post("a", undefined), post("b", "hello")], careless, false);
+  await (await push(HOME)).update(unseen([post("a", undefined), post("b", "hello")]), careless);
   assert.deepEqual([titles(), reported], [["hello"], ["TypeError"]]);
 
   const tray = await push(HOME);
-  await tray.add([post("c", undefined)], careless, false);
+  await tray.update(unseen([post("c", undefined)]), careless);
   await tray.tidy();
   assert.deepEqual(titles(), ["hello", "News"]);
 });
@@ -107,7 +108,7 @@ test("one push does not list the notifications while another shows one, because 
     calls.push("listed");
     return getNotifications();
   };
-  const adding = first.add([post("a", "hello")], careless, false);
+  const adding = first.update(unseen([post("a", "hello")]), careless);
   await begun.promise;
   const tidying = second.tidy();
   drawn.resolve();

@@ -1,4 +1,4 @@
-// Searches the sources for two kinds of mistake that work on the author's machine (docs/decisions/0049).
+// Searches the sources for mistakes that work on the author's machine (docs/decisions/0049), and for a second way to send or read.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -7,9 +7,9 @@ import { test } from "node:test";
 import { root } from "../support/project.mjs";
 
 /** The code of the client, the agent and the command, without comments. */
-const lines = ["web-client/ts", "apps/agent/src", "apps/cli"]
+const lines = ["web-client/ts", "apps/approvals/src", "apps/agent/src", "apps/cli"]
   .flatMap((folder) => fs.readdirSync(path.join(root, folder), { recursive: true }).map((name) => `${folder}/${name}`))
-  .filter((file) => /\.(ts|m?js)$/.test(file) && !/node_modules|init\/template/.test(file))
+  .filter((file) => /\.(ts|m?js)$/.test(file) && !/\.test\.mjs$|node_modules|init\/template/.test(file))
   .flatMap((file) =>
     fs
       .readFileSync(path.join(root, file), "utf8")
@@ -40,4 +40,21 @@ test("a caught error becomes text only through `describeError`, which finds its 
     placesWhere((text) => asText.test(text)),
     [],
   );
+});
+
+/** The files above the `Endpoint`, in the client and in the approvals, that have a match. */
+const filesAboveWith = (pattern) => [
+  ...new Set(
+    placesWhere((text) => pattern.test(text))
+      .filter((place) => /^(web-client\/ts\/app|apps\/approvals)\//.test(place))
+      .map((place) => path.basename(place).split(":")[0]),
+  ),
+];
+
+test("above the endpoint, only the `PostWriter` sends, so `settled` and a sign-out overlook no sender", () => {
+  assert.deepEqual(filesAboveWith(/endpoint\.(send|sendOnce)\(/), ["writer.ts"]);
+});
+
+test("above the endpoint, only the `PostReader` reads the inbox", () => {
+  assert.deepEqual(filesAboveWith(/endpoint\.(inbox|messages)\(/), ["reader.ts"]);
 });

@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PostReader } from "../../target/client-package/dist/app/approvals/post_reader.js";
+import { StatementReader } from "../../target/client-package/dist/app/approvals/statement_reader.js";
+import { PostReader } from "../../target/client-package/dist/app/posts/reader.js";
 import { checkAuthored } from "../../target/client-package/dist/app/receipt/statements.js";
 import { helloContent } from "../../target/client-package/dist/rules/approvals/format.js";
 import { ConclaveError } from "../../target/client-package/dist/rules/errors.js";
@@ -11,7 +12,8 @@ import { KeyedQueue } from "../../target/client-package/dist/rules/util/keyed_qu
 import { ask, registry, shop } from "../support/receipts.mjs";
 
 const hello = (hash) => ({ address: "agent:ann", author: "agent:ann", hash, content: helloContent(0) });
-const readerOf = (endpoint, take) => new PostReader(endpoint, { includes: () => true, wants: () => true, take });
+const readerOf = (endpoint, take) =>
+  new StatementReader(endpoint, new PostReader(endpoint), { includes: () => true, wants: () => true, take });
 
 test("all who join a job while it runs share one more run", async () => {
   const queues = new KeyedQueue();

@@ -21,8 +21,8 @@ export {
   requestApproval,
   submitApproval,
   withdrawApproval,
-  type WithdrawOptions,
 } from "./app/approvals/request.js";
+export type { WithdrawOptions } from "./app/approvals/owned_requests.js";
 export type { ListApprovalsOptions } from "./app/approvals/filter.js";
 export type {
   ApprovalFile,
@@ -45,11 +45,12 @@ export { conversation, conversations } from "./app/conversations/conversations.j
 export type * from "./app/conversations/types.js";
 export { valueElement } from "./app/value_view/value_element.js";
 export type { MarkWords } from "./app/value_view/value_view.js";
-export { judgePost } from "./app/users/judge.js";
+export { startApprovals } from "./app/approvals/parts.js";
 export {
   acceptDevice,
   type CancelOptions,
   deviceOf,
+  judgePost,
   listDevices,
   type LookupOptions,
   recipientsOf,

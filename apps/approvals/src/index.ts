@@ -26,6 +26,7 @@ export {
   type ListApprovalsOptions,
   type RejectOptions,
   requestApproval,
+  startApprovals,
   submitApproval,
   type Verdict,
   type VerifiedApproval,

@@ -4,4 +4,4 @@
  *
  * @module approvals/service-worker
  */
-export { handlePush } from "@conclave/client/service-worker";
+export { handleApprovalsPush as handlePush } from "@conclave/client/service-worker";

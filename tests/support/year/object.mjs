@@ -1,7 +1,8 @@
 // @ts-nocheck
 // Stands in for one instance of `AgentObject`, which needs Cloudflare's runtime. It wires the real parts as that class does, and never sleeps.
 
-import { SentRequests } from "../../../target/client-package/dist/app/approvals/sent_requests.js";
+import { buildApprovalParts } from "../../../target/client-package/dist/app/approvals/parts.js";
+import { partsOf } from "../../../target/client-package/dist/app/parts.js";
 import { StoredLineage } from "../../../target/client-package/dist/app/cloudflare/lineage.js";
 import { KeptApprovals } from "../../../target/client-package/dist/app/cloudflare/receipts/kept_approvals.js";
 import { OperatorCalls } from "../../../target/client-package/dist/app/cloudflare/receipts/operator_calls.js";
@@ -35,7 +36,6 @@ export class SimulatedObject {
 
     const host = { use: async (action) => action(endpoint), agent: async () => lineage.current };
     const kept = new KeptApprovals(new ReceiptStore(storage), host);
-    endpoint.part(SentRequests).keeper = kept;
     this.operatorCalls = new OperatorCalls(storage, host, () => formerly);
     lineage.opened(agent, endpoint.clock.now());
     storage.onCommit = () => {
@@ -44,9 +44,10 @@ export class SimulatedObject {
     };
 
     const replies = new ReplyBudget(storage, endpoint.address);
+    buildApprovalParts(endpoint, { keeper: kept, budget: replies, onError: app.onError }).start();
     this.#upkeep = new Upkeep(storage, endpoint, kept, app);
-    this.#results = new ResultDispatcher(endpoint, kept, app, (work) => work(), replies);
-    const server = new Server(endpoint, app.onMessage, { replies });
+    this.#results = new ResultDispatcher(endpoint, kept, app, (work) => work());
+    const server = new Server(partsOf(endpoint), app.onMessage, { replies });
     for (const loop of [server.run(), this.#handOverResults(), this.#keepUp(process)]) loop.catch(app.onFailure);
   }
 

@@ -2,7 +2,12 @@
 // The app of the simulated year: an agent that asks for approvals, writes to users and answers messages, in one or two processes.
 // It uses only the public API. The record of its requests comes from its store, so that the checkers need no call.
 
-import { requestApproval, submitApproval, withdrawApproval } from "../../../target/approvals-package/dist/index.js";
+import {
+  requestApproval,
+  startApprovals,
+  submitApproval,
+  withdrawApproval,
+} from "../../../target/approvals-package/dist/index.js";
 import * as app from "../../../target/client-package/dist/app.js";
 import { Engine } from "./engine.mjs";
 import { identityOf } from "./identity.mjs";
@@ -83,6 +88,7 @@ export class Shop {
   }
 
   runApp({ endpoint }) {
+    startApprovals(endpoint);
     app.serve(endpoint, (message) => this.answer(message)).catch((error) => this.#world.fail(error));
   }
 

@@ -10,7 +10,7 @@ import { UserRegistry } from "./user_registry.js";
 import { deploymentClock } from "./posts/clock.js";
 import { BrowserSubscription, withPushLock } from "./browser_subscription.js";
 import { servePushInPage } from "./push_in_page.js";
-import { Parts } from "./parts.js";
+import { PendingSends } from "./pending_sends.js";
 import { type InboxOptions, readInbox } from "./posts/inbox.js";
 import { Messages, type MessagesOptions } from "./posts/messages.js";
 import { moveAgent, unpackAgent } from "./opening/moving.js";
@@ -87,6 +87,8 @@ export class Endpoint extends EndpointBase {
   readonly signatures: Signatures;
   /** @internal */
   readonly appRoutes: AppRoutes;
+  /** @internal */
+  readonly pendingSends = new PendingSends();
   /**
    * `undefined` unless the endpoint loads its conversations lazily, as in a Durable Object.
    *
@@ -99,7 +101,6 @@ export class Endpoint extends EndpointBase {
   readonly #settings: EndpointSettings;
   readonly #files: Files;
   readonly #events: Events;
-  readonly #parts = new Parts<Endpoint>(this);
 
   private constructor(host: Host, settings: EndpointSettings, client: EndpointClient, connection: Connection) {
     super(settings, client);
@@ -363,25 +364,6 @@ export class Endpoint extends EndpointBase {
   }
 
   /**
-   * Returns this endpoint's one instance of a class, and constructs it at the first call. If the instance has a method `flush`,
-   * `settled` waits for it, and so does `close` outside a browser.
-   *
-   * @internal
-   */
-  part<T extends object>(Part: new (endpoint: Endpoint) => T): T {
-    return this.#parts.get(Part);
-  }
-
-  /**
-   * Resolves when the parts have given this endpoint every post that they can give now.
-   *
-   * @internal
-   */
-  flushParts(): Promise<unknown> {
-    return this.#parts.flush();
-  }
-
-  /**
    * Says how far the direct conversation with an agent is read, after the events of all that was read. A Durable Object loads it.
    *
    * @throws `corrupt` if the conversation is damaged.
@@ -424,7 +406,7 @@ export class Endpoint extends EndpointBase {
    */
   async settled(options: SettledOptions = {}): Promise<void> {
     checkOptions.settled(options);
-    await abortable(this.flushParts(), options.signal);
+    await abortable(this.pendingSends.drained(), options.signal);
     return settled(this.#client, options);
   }
 
@@ -485,7 +467,7 @@ export class Endpoint extends EndpointBase {
   }
 
   async #drain(signal: AbortSignal): Promise<void> {
-    await abortable(this.flushParts(), signal);
+    await abortable(this.pendingSends.drained(), signal);
     if (this.state.role === "owner") await this.#client.call("drain", [], signal);
   }
 

@@ -1,4 +1,5 @@
 /** Connects a program or a server to the client's `serve`, which has the loop. */
+import { startApprovals } from "@conclave/approvals";
 import type { AgentAddress, Endpoint } from "@conclave/client";
 import { type MessageHandler, serve, type ServeEvent } from "@conclave/client/app";
 import type { Allowlist } from "../allowlist.js";
@@ -37,6 +38,8 @@ export function serveWith(endpoint: Endpoint, handler: Handler, serving: Serving
       return drop(error);
     }
   };
+  // The store may have requests that an earlier command has left open.
+  startApprovals(endpoint);
   return serve(endpoint, handle, {
     ...options,
     // Any stranger becomes known by a reply, so the agents of `--known` have turns of their own.

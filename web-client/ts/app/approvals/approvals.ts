@@ -1,10 +1,11 @@
-/** The public function `approvals`, with which an approver lists received requests. It memoizes one `ApprovalList` for each set of options. */
+/** The public function `approvals`, with which an approver lists received requests. */
 import type { Endpoint } from "../../endpoint/index.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { isAgent } from "../../rules/addresses.js";
 import { optionCheck } from "../../rules/util/options.js";
-import { ApprovalList, type Approvals, type Sources } from "./list.js";
+import type { Approvals } from "./list.js";
+import { approvalPartsOf } from "./parts.js";
 
 /** Whose requests to list. */
 export interface ApprovalsOptions {
@@ -29,23 +30,6 @@ export interface ApprovalsOptions {
 }
 
 const checkOptions = /* @__PURE__ */ optionCheck<ApprovalsOptions>({ from: true, formerly: true, history: true });
-
-/** An endpoint's lists, one for each set of options. */
-class Lists {
-  readonly #endpoint: Endpoint;
-  readonly #lists = new Map<string, Approvals>();
-
-  constructor(endpoint: Endpoint) {
-    this.#endpoint = endpoint;
-  }
-
-  of(sources: Sources): Approvals {
-    const name = JSON.stringify(sources);
-    const list = this.#lists.get(name) ?? new ApprovalList(this.#endpoint, sources).approvals;
-    this.#lists.set(name, list);
-    return list;
-  }
-}
 
 /**
  * Returns the requests for approval that this endpoint has got. The same arguments give the same object.
@@ -72,9 +56,11 @@ export function approvals(endpoint: Endpoint, options: ApprovalsOptions = {}): A
     throw invalidOptions("an agent is in both `from` and `formerly`");
   if (history !== undefined && endpoint.user === undefined)
     throw invalidOptions("only a user's device has a `history`: open the endpoint without a name");
-  return endpoint
-    .part(Lists)
-    .of({ from, formerly, history: endpoint.state.connection.isReadOnly ? undefined : history });
+  return approvalPartsOf(endpoint).lists.of({
+    from,
+    formerly,
+    history: endpoint.state.connection.isReadOnly ? undefined : history,
+  });
 }
 
 /** Returns a sorted copy of an option. */

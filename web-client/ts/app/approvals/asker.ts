@@ -16,19 +16,19 @@ import { type Asked, INDEX, type Recipient, withDecision } from "../../rules/app
 import { decisionProblem } from "../../rules/approvals/outcome.js";
 import { readContent } from "../../rules/content/read.js";
 import { parseStatement } from "../../rules/content/statement.js";
-import type { Address, AgentAddress, Post } from "../../rules/types.js";
+import type { AgentAddress, Post } from "../../rules/types.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
 import { Deferred } from "../../rules/util/deferred.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 import { checkAuthored } from "../receipt/statements.js";
-import { Outbox } from "../delivery/outbox.js";
+import type { PostReader } from "../posts/reader.js";
 import { DueTimer } from "../tables/due_timer.js";
 import { catchUp } from "./catching_up.js";
-import { SentRequests } from "./sent_requests.js";
+import type { SentRequests } from "./sent_requests.js";
 import { Reconciler, type PassResult, type DecisionSource, STEP_LIMIT } from "./reconciler.js";
-import { idsOfPost, PostReader } from "./post_reader.js";
-import { isPostedToAny, statementSource } from "./sending.js";
+import { idsOfPost, StatementReader } from "./statement_reader.js";
+import { isPostedToAny, type SendingParts } from "./sending.js";
 
 /** The results of `decisionProblem`, for the log. */
 const PROBLEM_TEXTS = {
@@ -39,14 +39,17 @@ const PROBLEM_TEXTS = {
   uncarriable: "an outcome's post could not carry it",
 };
 
-export class Asker {
-  /** Receives the errors of background passes, and what blocks an approval. The failed work is retried automatically. */
-  onFailure: ((error: unknown) => void) | undefined;
+export interface AskerParts extends SendingParts {
+  readonly reader: PostReader;
+}
 
+export class Asker {
+  readonly #parts: AskerParts;
+  readonly #onFailure: ((error: unknown) => void) | undefined;
   readonly #endpoint: Endpoint;
   readonly #sentRequests: SentRequests;
   readonly #closed = new AbortController();
-  readonly #reader: PostReader;
+  readonly #reader: StatementReader;
   readonly #decisions: DecisionSource;
   /** Serializes the passes of each approval, by its key. Different approvals run concurrently. */
   readonly #passes = new KeyedQueue<string>();
@@ -60,11 +63,14 @@ export class Asker {
   });
   readonly #timer: DueTimer;
 
-  /** Use `endpoint.part(Asker)`. */
-  constructor(endpoint: Endpoint) {
+  /** `onFailure` gets the errors of background passes, and what blocks an approval. The failed work is retried automatically. */
+  constructor(parts: AskerParts, onFailure: ((error: unknown) => void) | undefined) {
+    const { endpoint, reader, sentRequests } = parts;
+    this.#parts = parts;
+    this.#onFailure = onFailure;
     this.#endpoint = endpoint;
-    this.#sentRequests = endpoint.part(SentRequests);
-    this.#reader = new PostReader(endpoint, {
+    this.#sentRequests = sentRequests;
+    this.#reader = new StatementReader(endpoint, reader, {
       cursors: "approvals/taken/decisions/",
       readsNewHistories: false,
       includes: () => true,
@@ -75,18 +81,22 @@ export class Asker {
       catchUp: (devices, signal) => catchUp(endpoint, this.#reader, devices, signal),
       stored: (devices) => this.#decisionWrites.drained(devices),
     };
-    this.#readMissed();
-    endpoint.part(Outbox).statements = statementSource(endpoint, (device) => this.#reader.include(device));
     this.#timer = new DueTimer(endpoint, [INDEX.due], (key) => this.#reconcileInBackground(key));
+  }
+
+  /** Resumes the open approvals, and follows them until the endpoint ends. */
+  start(): void {
+    this.#readMissed();
     this.#sentRequests.watch(() => this.#timer.update());
-    this.#reader.acknowledge(this.#closed.signal).catch(endpoint.log.onFailure("acknowledging posts"));
+    this.#parts.reader.claim((message) => this.#reader.take(message, true));
+    this.#reader.acknowledge(this.#closed.signal).catch(this.#endpoint.log.onFailure("acknowledging posts"));
     void this.#timer.run();
     void this.#watch();
   }
 
-  /** Processes a decision or a hello. `serve` calls this before it acknowledges a message, which then leaves the inbox. */
-  async take(message: Post & { readonly address: Address }): Promise<void> {
-    await this.#reader.take(message, true);
+  /** Call it before a device is sent a request. Its decision is then found even if other code acknowledges that post. */
+  expectAnswerFrom(device: AgentAddress): Promise<void> {
+    return this.#reader.include(device);
   }
 
   /**
@@ -96,8 +106,8 @@ export class Asker {
    */
   reconcile(key: string): Promise<PassResult> {
     return this.#passes.run(key, async () => {
-      const result = await new Reconciler(this.#endpoint, this.#decisions).run(key, this.#closed.signal);
-      if (result.obstacle !== undefined) this.onFailure?.(result.obstacle);
+      const result = await new Reconciler(this.#parts, this.#decisions).run(key, this.#closed.signal);
+      if (result.obstacle !== undefined) this.#onFailure?.(result.obstacle);
       if (result.hasFailed) this.#failed.add(key);
       else this.#failed.delete(key);
       return result;
@@ -113,7 +123,7 @@ export class Asker {
     const { asked, attempts } = await this.reconcile(key);
     const errors = await Promise.all(attempts.map(({ result }) => result));
     const error = errors.find((error) => error !== undefined);
-    if (error === undefined || asked.ending !== undefined || (await isPostedToAny(this.#endpoint, asked))) return asked;
+    if (error === undefined || asked.ending !== undefined || (await isPostedToAny(this.#parts, asked))) return asked;
     throw error;
   }
 
@@ -175,7 +185,7 @@ export class Asker {
   async #reconcileInBackground(key: string): Promise<void> {
     await this.reconcile(key).catch((thrown: unknown) => {
       this.#endpoint.log.failed("reconciling an approval", thrown, { key });
-      if (!this.#closed.signal.aborted) this.onFailure?.(thrown);
+      if (!this.#closed.signal.aborted) this.#onFailure?.(thrown);
     });
   }
 
@@ -212,6 +222,6 @@ export class Asker {
   }
 
   #handleHello(device: AgentAddress): Promise<void> {
-    return this.#hellos.join(device, () => this.#endpoint.part(Outbox).welcome(device));
+    return this.#hellos.join(device, () => this.#parts.outbox.welcome(device));
   }
 }

@@ -11,7 +11,7 @@ import { ConclaveError, hasCode } from "../../rules/errors.js";
 import { errorFields } from "../../rules/log/line.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { untilRead } from "../posts/until_read.js";
-import type { PostReader } from "./post_reader.js";
+import type { StatementReader } from "./statement_reader.js";
 
 /** How long a withdrawal, a rejection or an expiry waits for unread conversations. */
 const READING_LIMIT = { ms: 10_000, late: () => new Error("it was not read in time") };
@@ -19,7 +19,7 @@ const READING_LIMIT = { ms: 10_000, late: () => new Error("it was not read in ti
 /** Resolves when every decision that these devices have published is stored. */
 export async function catchUp(
   endpoint: Endpoint,
-  reader: PostReader,
+  reader: StatementReader,
   devices: readonly AgentAddress[],
   signal: AbortSignal,
 ): Promise<void> {

@@ -2,17 +2,12 @@
  * Erases a user from an asker that has a receipt store (decision 0082). Call `withdrawAllOf` until it finds nothing, and then `forgetUser`
  * until it is done. Her devices must be retired before. Every step is safe to repeat.
  */
-import type { Endpoint } from "../../endpoint/index.js";
 import { type Asked, causerOf, idsOf, INDEX } from "../../rules/approvals/asked.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";
-import { Outbox } from "../delivery/outbox.js";
 import { scan } from "../tables/table.js";
-import { Directory } from "../users/directory.js";
 import { forgetCounted } from "../users/judge.js";
-import { Asker } from "./asker.js";
-import { withdrawAs } from "./request.js";
-import { SentRequests } from "./sent_requests.js";
+import { type AskingParts, withdrawAs } from "./owned_requests.js";
 
 /** How many requests or conversations one call ends. */
 const AT_ONCE = 32;
@@ -27,15 +22,15 @@ function isOf(user: UserAddress, { request, causedBy }: Asked): boolean {
 }
 
 /** Withdraws some of her open requests, and returns how many. */
-export async function withdrawAllOf(endpoint: Endpoint, user: UserAddress): Promise<number> {
+export async function withdrawAllOf(parts: AskingParts, user: UserAddress): Promise<number> {
   const open = new Map<string, Asked>();
   for (const index of [INDEX.openFor(user), INDEX.causedBy(user)])
-    for await (const { target } of scan(endpoint, index)) {
+    for await (const { target } of scan(parts.endpoint, index)) {
       if (open.size === AT_ONCE) break;
-      const asked = await endpoint.part(SentRequests).get(target);
+      const asked = await parts.sentRequests.get(target);
       if (isOf(user, asked)) open.set(target, asked);
     }
-  await Promise.all([...open].map(([key, { owner = "app" }]) => withdrawAs(endpoint, owner, key, {})));
+  await Promise.all([...open].map(([key, { owner = "app" }]) => withdrawAs(parts, owner, key, {})));
   return open.size;
 }
 
@@ -46,17 +41,15 @@ export async function withdrawAllOf(endpoint: Endpoint, user: UserAddress): Prom
  * @throws `delivery-pending` if the result of one of her requests is not handed over in time.
  */
 export async function forgetUser(
-  endpoint: Endpoint,
+  parts: AskingParts,
   user: UserAddress,
   listed: readonly AgentAddress[],
 ): Promise<{ conversations: number; isDone: boolean }> {
-  const directory = Directory.of(endpoint);
-  const outbox = endpoint.part(Outbox);
-  const sentRequests = endpoint.part(SentRequests);
-  await untilHandedOver(endpoint, user);
+  const { endpoint, directory, outbox, sentRequests, asker } = parts;
+  await untilHandedOver(parts, user);
   // No team's request may wait for a conversation that is gone.
   for await (const recipient of sentRequests.allRecipients())
-    if (recipient.addressee === user) await endpoint.part(Asker).dropRecipient(recipient);
+    if (recipient.addressee === user) await asker.dropRecipient(recipient);
   await outbox.clear(user);
   await outbox.takeOverPayments(user);
   const stored = (await directory.stored(user))?.map(({ agent }) => agent) ?? [];
@@ -82,19 +75,19 @@ export async function forgetUser(
 }
 
 /** The app's handler may reply to her, and the approval's values name her until it has finished. */
-async function untilHandedOver(endpoint: Endpoint, user: UserAddress): Promise<void> {
+async function untilHandedOver(parts: AskingParts, user: UserAddress): Promise<void> {
   for (let waitedMs = 0; ; waitedMs += HAND_OVER_MS.poll) {
-    const waiting = await someResultOf(endpoint, user);
+    const waiting = await someResultOf(parts, user);
     if (waiting === undefined) return;
     const message = `\`onApproval\` has not finished with "${idsOf(waiting).key}": erase again when it has`;
     if (waitedMs >= HAND_OVER_MS.most) throw new ConclaveError("delivery-pending", message, { retryable: true });
-    await endpoint.clock.sleepOrThrow(HAND_OVER_MS.poll, undefined);
+    await parts.endpoint.clock.sleepOrThrow(HAND_OVER_MS.poll, undefined);
   }
 }
 
-async function someResultOf(endpoint: Endpoint, user: UserAddress): Promise<Asked | undefined> {
-  for await (const { target } of scan(endpoint, INDEX.handOver)) {
-    const asked = await endpoint.part(SentRequests).get(target);
+async function someResultOf(parts: AskingParts, user: UserAddress): Promise<Asked | undefined> {
+  for await (const { target } of scan(parts.endpoint, INDEX.handOver)) {
+    const asked = await parts.sentRequests.get(target);
     if (asked.handOver !== undefined && isOf(user, asked)) return asked;
   }
   return undefined;

@@ -12,9 +12,12 @@ export class FormerAskers {
   readonly #endpoint: Endpoint;
   #cached: Promise<AgentAddress[] | undefined> | undefined;
 
-  /** Use `endpoint.part(FormerAskers)`. */
   constructor(endpoint: Endpoint) {
     this.#endpoint = endpoint;
+  }
+
+  /** Keeps the cache current until the endpoint ends. */
+  start(): void {
     void this.#follow();
   }
 

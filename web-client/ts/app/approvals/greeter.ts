@@ -4,13 +4,14 @@ import { helloContent } from "../../rules/approvals/format.js";
 import { needsHello, nextLook } from "../../rules/approvals/hello.js";
 import { errorFields } from "../../rules/log/line.js";
 import type { AgentAddress } from "../../rules/types.js";
-import { storeOnce } from "../posts/store_once.js";
+import type { PostWriter } from "../posts/writer.js";
 
 /** For each asker, the `openedAt` with which this device last said hello. */
 const GREETED = "approvals/greeted/";
 
 export class Greeter {
   readonly #endpoint: Endpoint;
+  readonly #writer: PostWriter;
   readonly #askers: readonly AgentAddress[];
   readonly #signal: AbortSignal;
   /** The askers for which `greet` is at work. */
@@ -20,8 +21,9 @@ export class Greeter {
   #cancelLook: (() => void) | undefined;
   #isStopped = false;
 
-  constructor(endpoint: Endpoint, askers: Iterable<AgentAddress>, signal: AbortSignal) {
+  constructor(endpoint: Endpoint, writer: PostWriter, askers: Iterable<AgentAddress>, signal: AbortSignal) {
     this.#endpoint = endpoint;
+    this.#writer = writer;
     this.#askers = endpoint.user === undefined ? [] : [...askers];
     this.#signal = signal;
   }
@@ -70,7 +72,7 @@ export class Greeter {
     this.#lookAgain(openedAt, looks);
     if (!needsHello(openedAt, await endpoint.values.get<number>(GREETED + asker), devices)) return;
     // All tabs get the same `openedAt`, so they post one hello.
-    const { postId } = await storeOnce(endpoint, asker, `approvals hello ${openedAt}`, helloContent(endpoint.now()));
+    const { postId } = await this.#writer.writeOnce(asker, `approvals hello ${openedAt}`, helloContent(endpoint.now()));
     this.#hellos.set(asker, postId);
     await endpoint.values.put(GREETED + asker, openedAt);
   }

@@ -11,7 +11,7 @@ import type { AgentAddress } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 import { readBody } from "../../rules/util/read_body.js";
-import { ReceivedRequests } from "./received_requests.js";
+import type { ReceivedRequests } from "./received_requests.js";
 
 const PAGE_LIMIT = { ms: 30_000, late: () => new Error("no answer within 30 seconds") };
 
@@ -28,6 +28,7 @@ export interface HistoryState {
 
 export class History {
   readonly #endpoint: Endpoint;
+  readonly #receivedRequests: ReceivedRequests;
   readonly #url: URL;
   readonly #askers: readonly AgentAddress[];
   readonly #closed: AbortSignal;
@@ -45,12 +46,14 @@ export class History {
   /** `onChange` is called when `state` may have changed. */
   constructor(
     endpoint: Endpoint,
+    receivedRequests: ReceivedRequests,
     url: URL,
     askers: readonly AgentAddress[],
     closed: AbortSignal,
     onChange: () => void,
   ) {
     this.#endpoint = endpoint;
+    this.#receivedRequests = receivedRequests;
     this.#url = url;
     this.#askers = askers;
     this.#closed = closed;
@@ -110,11 +113,10 @@ export class History {
   /** Stores a page's valid entries, and returns the hashes of their outcomes. */
   async #readPage(after: string | undefined): Promise<{ outcomes: string[]; next: string | null }> {
     const { entries, next } = await this.#fetch(after);
-    const receivedRequests = this.#endpoint.part(ReceivedRequests);
     const outcomes = [] as string[];
     for (const entry of entries) {
       try {
-        outcomes.push(await receivedRequests.takeEntry(entry, this.#askers));
+        outcomes.push(await this.#receivedRequests.takeEntry(entry, this.#askers));
       } catch (thrown) {
         // The second code is that of a record that is too large for the store.
         if (!hasCode(thrown, "invalid-file", "invalid-options")) throw thrown;

@@ -19,8 +19,8 @@ import { type Live, LiveValue } from "../live/live.js";
 import { type Approval, functionsOf, type Shown, shownOf } from "./approval.js";
 import { rememberAskers } from "./former_askers.js";
 import { History } from "./history.js";
-import { ReceivedRequests, nameOf } from "./received_requests.js";
-import { RequestReceiver } from "./request_receiver.js";
+import { type ReceivedRequests, nameOf } from "./received_requests.js";
+import { type ReceiverParts, RequestReceiver } from "./request_receiver.js";
 import { scan, timeIn } from "../tables/table.js";
 
 /** How many ended requests the list has at first, and adds at each `loadOlder`. */
@@ -93,7 +93,7 @@ const checkNext = /* @__PURE__ */ optionCheck<{ signal?: unknown }>({ signal: tr
 export class ApprovalList {
   readonly approvals: Approvals;
   readonly #endpoint: Endpoint;
-  readonly #hasFrom: boolean;
+  readonly #from: Sources["from"];
   readonly #formerly: readonly AgentAddress[];
   readonly #history: History | undefined;
   readonly #receivedRequests: ReceivedRequests;
@@ -109,17 +109,16 @@ export class ApprovalList {
   #page: { readonly guard: ClickGuard; subscribers: number } | undefined;
   #cancelTimer: (() => void) | undefined;
 
-  constructor(endpoint: Endpoint, { from, formerly, history }: Sources) {
+  constructor(parts: ReceiverParts, { from, formerly, history }: Sources) {
+    const { endpoint, receivedRequests } = parts;
     this.#endpoint = endpoint;
-    this.#hasFrom = from !== undefined;
+    this.#from = from;
     this.#formerly = formerly;
     const askers = [...(from ?? []), ...formerly];
-    this.#history = history && new History(endpoint, history, askers, this.#closed.signal, () => this.#refresh());
-    this.#receivedRequests = endpoint.part(ReceivedRequests);
-    this.#receiver = new RequestReceiver(endpoint, from && new Set(from));
-    void this.#follow();
-    if (from !== undefined && !endpoint.state.connection.isReadOnly)
-      rememberAskers(endpoint, from, formerly).catch(endpoint.log.onFailure("storing the former askers"));
+    this.#history =
+      history && new History(endpoint, receivedRequests, history, askers, this.#closed.signal, () => this.#refresh());
+    this.#receivedRequests = receivedRequests;
+    this.#receiver = new RequestReceiver(parts, from && new Set(from));
     this.#live = new LiveValue<ApprovalsState>(
       endpoint.log,
       {
@@ -142,6 +141,14 @@ export class ApprovalList {
       subscribe: (listener) => this.#show(listener),
       next: (options) => this.#next(options),
     };
+  }
+
+  /** Follows the store until the endpoint ends. */
+  start(): void {
+    const endpoint = this.#endpoint;
+    void this.#follow();
+    if (this.#from !== undefined && !endpoint.state.connection.isReadOnly)
+      rememberAskers(endpoint, this.#from, this.#formerly).catch(endpoint.log.onFailure("storing the former askers"));
   }
 
   readonly #loadOlder = async (): Promise<void> => {
@@ -220,7 +227,7 @@ export class ApprovalList {
     this.#page?.guard.shows(rows, now);
     const requests = rows.map((row) => ({
       ...row,
-      isKnown: this.#hasFrom || standings.get(row.asker) === "known",
+      isKnown: this.#from !== undefined || standings.get(row.asker) === "known",
       isReady: row.status === "open" && this.#readyAt(row.id) <= now,
     }));
     this.#refreshWhenDue(requests, pollMs);

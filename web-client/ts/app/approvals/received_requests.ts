@@ -53,9 +53,9 @@ import {
   undatedReceipt,
   withDate,
 } from "../receipt/statements.js";
-import { storeOnce } from "../posts/store_once.js";
-import { FormerAskers } from "./former_askers.js";
-import { idsOfPost, type ReadPost } from "./post_reader.js";
+import type { PostWriter } from "../posts/writer.js";
+import type { FormerAskers } from "./former_askers.js";
+import { idsOfPost, type ReadPost } from "./statement_reader.js";
 import { PostStack } from "./post_stack.js";
 import { scan, Table, timeIn } from "../tables/table.js";
 
@@ -82,13 +82,16 @@ export class ReceivedRequests {
   /** The posts that wait to be stored. A click does not wait behind them. */
   readonly untaken: PostStack;
   readonly #endpoint: Endpoint;
+  readonly #writer: PostWriter;
+  readonly #formerAskers: FormerAskers;
   /** The decisions that are being signed and stored, by {@link nameOf}. */
   readonly #deciding = new KeyedQueue<string>();
   readonly #posting = new CoalescingTask(() => this.#postAll());
 
-  /** Use `endpoint.part(ReceivedRequests)`. */
-  constructor(endpoint: Endpoint) {
+  constructor(endpoint: Endpoint, writer: PostWriter, formerAskers: FormerAskers) {
     this.#endpoint = endpoint;
+    this.#writer = writer;
+    this.#formerAskers = formerAskers;
     this.untaken = new PostStack(endpoint);
     this.table = new Table<Received>(endpoint.values, {
       prefix: "approvals/got/",
@@ -101,7 +104,7 @@ export class ReceivedRequests {
   take(post: ReadPost): Promise<void> {
     const isRequest = post.reading.approval?.statement.payload.kind === "request";
     return this.untaken.push(post.author, async () => {
-      if ((await this.#endpoint.part(FormerAskers).get()).includes(post.author))
+      if ((await this.#formerAskers.get()).includes(post.author))
         return this.#endpoint.log.debug("post ignored", { ...idsOfPost(post), reason: "its asker has a successor" });
       return isRequest ? this.#takeRequest(post) : this.#takeOutcome(post);
     });
@@ -153,7 +156,7 @@ export class ReceivedRequests {
    * @throws `content-invalid`, `idempotency-conflict` or `device-retired`.
    */
   decide(shown: Listed, choice: Choice): Promise<void> {
-    return this.#deciding.run(nameOf(shown), () => this.#decide(shown, choice));
+    return this.#writer.track(this.#deciding.run(nameOf(shown), () => this.#decide(shown, choice)));
   }
 
   async #decide(shown: Listed, choice: Choice): Promise<void> {
@@ -181,7 +184,7 @@ export class ReceivedRequests {
 
   /** Posts the decisions that a crash or a failure has left without a post. It works in the background, and logs a failure. */
   postAll(): void {
-    this.#posting.run().catch(this.#endpoint.log.onFailure("posting a decision"));
+    this.#writer.track(this.#posting.run()).catch(this.#endpoint.log.onFailure("posting a decision"));
   }
 
   /**
@@ -220,7 +223,7 @@ export class ReceivedRequests {
       at: endpoint.now(),
       after: delivered?.post ?? null,
     });
-    const { postId } = await storeOnce(endpoint, asker, `decision-${id}`, content);
+    const { postId } = await this.#writer.writeOnce(asker, `decision-${id}`, content);
     endpoint.log.debug("decision posted", { approval: id, conversation: asker, post: postId });
     await this.table.change(nameOf(received), (stored = received) => withOwnPost(stored, postId));
   }

@@ -23,12 +23,12 @@ import { errorFields } from "../../rules/log/line.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { checkDevice, type DeviceCheck } from "../../rules/users/judgement.js";
 import { isUser } from "../../rules/addresses.js";
+import { abortable } from "../../rules/util/abort.js";
 import type { FirstAttempt } from "../delivery/outbox.js";
 import { signStatement } from "../receipt/statements.js";
-import { deviceOf } from "../users/devices.js";
 import { tryToRead } from "./catching_up.js";
-import { sendOutcome, sendRequest } from "./sending.js";
-import { SentRequests } from "./sent_requests.js";
+import { type SendingParts, sendOutcome, sendRequest } from "./sending.js";
+import type { SentRequests } from "./sent_requests.js";
 
 /** How long one step may wait for the deployment. A later pass tries it again. */
 export const STEP_LIMIT = {
@@ -57,7 +57,7 @@ export interface PassResult {
 
 /** Signs an outcome and stores it, unless one is stored. Returns the approval with the stored outcome. */
 export async function storeOutcome(
-  endpoint: Endpoint,
+  { endpoint, sentRequests }: SendingParts,
   { request }: Asked,
   { outcome: word, decisions, at }: Conclusion,
   note: string | null,
@@ -71,7 +71,7 @@ export async function storeOutcome(
     note,
   });
   const { key } = request.statement.payload;
-  const ended = await endpoint.part(SentRequests).change(key, (asked) => withEnding(asked, { outcome, decisions }));
+  const ended = await sentRequests.change(key, (asked) => withEnding(asked, { outcome, decisions }));
   endpoint.log.debug("approval ended", { ...idsOf(ended), outcome: ended.ending?.outcome.statement.payload.outcome });
   return ended;
 }
@@ -82,6 +82,7 @@ function notApproved(asked: Asked, cause: unknown): ConclaveError {
 }
 
 export class Reconciler {
+  readonly #parts: SendingParts;
   readonly #endpoint: Endpoint;
   readonly #sentRequests: SentRequests;
   readonly #decisions: DecisionSource;
@@ -89,9 +90,10 @@ export class Reconciler {
   readonly #failures: unknown[] = [];
   #attempts: readonly FirstAttempt[] = [];
 
-  constructor(endpoint: Endpoint, decisions: DecisionSource) {
-    this.#endpoint = endpoint;
-    this.#sentRequests = endpoint.part(SentRequests);
+  constructor(parts: SendingParts, decisions: DecisionSource) {
+    this.#parts = parts;
+    this.#endpoint = parts.endpoint;
+    this.#sentRequests = parts.sentRequests;
     this.#decisions = decisions;
   }
 
@@ -145,16 +147,16 @@ export class Reconciler {
       case "check":
         return void (await Promise.all(step.recipients.map((recipient) => this.#check(recipient, signal))));
       case "end":
-        return void (await storeOutcome(this.#endpoint, stored.asked, step.conclusion, null));
+        return void (await storeOutcome(this.#parts, stored.asked, step.conclusion, null));
       case "send-request":
-        return void (this.#attempts = await sendRequest(this.#endpoint, stored.asked));
+        return void (this.#attempts = await sendRequest(this.#parts, stored.asked));
       case "send-outcome":
-        return void (this.#attempts = await sendOutcome(this.#endpoint, stored));
+        return void (this.#attempts = await sendOutcome(this.#parts, stored));
     }
   }
 
   async #lookUpSigner({ addressee, device }: Recipient, signal: AbortSignal): Promise<DeviceCheck> {
-    if (isUser(addressee)) return checkDevice(await deviceOf(this.#endpoint, device, { maxAgeMs: 0, signal }));
+    if (isUser(addressee)) return checkDevice(await abortable(this.#parts.directory.deviceOf(device, 0), signal));
     return (await this.#endpoint.userRegistry.isSuspended(device, signal)) ? "suspended" : "ok";
   }
 

@@ -7,28 +7,42 @@ import type { Endpoint } from "../../endpoint/index.js";
 import { CatchUpState } from "../../rules/approvals/catch_up_state.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { isAgent } from "../../rules/addresses.js";
+import type { PostReader } from "../posts/reader.js";
+import type { PostWriter } from "../posts/writer.js";
 import { Greeter } from "./greeter.js";
-import { ReceivedRequests } from "./received_requests.js";
-import { PostReader } from "./post_reader.js";
+import type { ReceivedRequests } from "./received_requests.js";
+import { StatementReader } from "./statement_reader.js";
 import { isBehind } from "./post_stack.js";
+
+export interface ReceiverParts {
+  readonly endpoint: Endpoint;
+  readonly reader: PostReader;
+  readonly writer: PostWriter;
+  readonly receivedRequests: ReceivedRequests;
+}
 
 export class RequestReceiver {
   readonly #endpoint: Endpoint;
+  readonly #writer: PostWriter;
   readonly #from: ReadonlySet<AgentAddress> | undefined;
   readonly #receivedRequests: ReceivedRequests;
-  readonly #reader: PostReader;
+  readonly #reader: StatementReader;
   #state: CatchUpState;
   /** Present while `watch` runs. */
   #greeter: Greeter | undefined;
   /** The latest scan of the store, while it runs. */
   #scan: Promise<void> | undefined;
 
-  constructor(endpoint: Endpoint, from: ReadonlySet<AgentAddress> | undefined) {
+  constructor(
+    { endpoint, reader, writer, receivedRequests }: ReceiverParts,
+    from: ReadonlySet<AgentAddress> | undefined,
+  ) {
     this.#endpoint = endpoint;
+    this.#writer = writer;
     this.#from = from;
-    this.#receivedRequests = endpoint.part(ReceivedRequests);
+    this.#receivedRequests = receivedRequests;
     this.#state = new CatchUpState(endpoint.limits);
-    this.#reader = new PostReader(endpoint, {
+    this.#reader = new StatementReader(endpoint, reader, {
       cursors: "approvals/taken/requests/",
       readsNewHistories: true,
       includes: (asker) => this.includes(asker),
@@ -75,7 +89,7 @@ export class RequestReceiver {
   async watch(refresh: () => void, signal: AbortSignal): Promise<void> {
     const endpoint = this.#endpoint;
     const scan = () => this.#scanStore().catch(endpoint.log.onFailure("reading missed requests"));
-    const greeter = (this.#greeter = new Greeter(endpoint, this.#from ?? [], signal));
+    const greeter = (this.#greeter = new Greeter(endpoint, this.#writer, this.#from ?? [], signal));
     this.#state = new CatchUpState(endpoint.limits);
     signal.addEventListener("abort", () => (this.#greeter = undefined));
     // The inbox has the oldest post first, so it would store a request before its outcome.

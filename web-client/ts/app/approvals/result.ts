@@ -1,5 +1,5 @@
 /** The public types that describe a sent approval request and its result, and the functions that map stored records to them. */
-import type { DownloadOptions, Endpoint } from "../../endpoint/index.js";
+import type { DownloadOptions } from "../../endpoint/index.js";
 import type { AddresseeState } from "../../rules/approvals/addressee.js";
 import { type Asked, decisionIn, type Ending } from "../../rules/approvals/asked.js";
 import type { Checked } from "../../rules/approvals/check.js";
@@ -17,8 +17,7 @@ import type {
 } from "../../rules/content/statement.js";
 import type { AgentAddress, JsonValue } from "../../rules/types.js";
 import { makeReceipt } from "../receipt/statements.js";
-import { addresseesOf } from "./sending.js";
-import { SentRequests } from "./sent_requests.js";
+import { addresseesOf, type SendingParts } from "./sending.js";
 
 /** What one addressee has decided. */
 export interface ApprovalDecision {
@@ -133,8 +132,8 @@ export interface ResultSource {
   download(file: FilePart, options: DownloadOptions | undefined): Promise<Blob>;
 }
 
-export const sourceOf = (endpoint: Endpoint): ResultSource =>
-  endpoint.part(SentRequests).keeper ?? {
+export const sourceOf = ({ endpoint, sentRequests }: SendingParts): ResultSource =>
+  sentRequests.keeper ?? {
     receipt: ({ request, ending }) => makeReceipt(endpoint, statementsIn({ request, ...ending })),
     download: (file, options) => endpoint.download(file, options),
   };
@@ -158,11 +157,11 @@ export function resultOf(source: ResultSource, asked: Asked, wasStored: boolean)
   };
 }
 
-export async function askedApprovalOf(endpoint: Endpoint, asked: Asked): Promise<AskedApproval> {
-  const result = resultOf(sourceOf(endpoint), asked, true);
-  const recipients = await endpoint.part(SentRequests).recipientsOf(asked);
+export async function askedApprovalOf(parts: SendingParts, asked: Asked): Promise<AskedApproval> {
+  const result = resultOf(sourceOf(parts), asked, true);
+  const recipients = await parts.sentRequests.recipientsOf(asked);
   const soFar = recipients.flatMap((recipient) => decisionIn(recipient) ?? []).map(decisionOf);
   const decisions = result?.decisions ?? soFar.sort((one, other) => one.at - other.at);
-  const addressees = await addresseesOf(endpoint, { asked, recipients });
+  const addressees = await addresseesOf(parts, { asked, recipients });
   return { ...termsOf(asked.request), status: result?.outcome ?? "open", decisions, addressees, result };
 }

@@ -13,15 +13,22 @@ import { KEEP_MS, type NewEntry } from "../../rules/delivery/entry.js";
 import type { Obstacle } from "../../rules/delivery/mailbox.js";
 import type { AgentAddress, Content } from "../../rules/types.js";
 import type { StatementSource } from "../delivery/device_queue.js";
-import { type FirstAttempt, Outbox } from "../delivery/outbox.js";
-import { Directory } from "../users/directory.js";
-import { SentRequests } from "./sent_requests.js";
+import type { FirstAttempt, Outbox } from "../delivery/outbox.js";
+import type { Directory } from "../users/directory.js";
+import type { SentRequests } from "./sent_requests.js";
+
+export interface SendingParts {
+  readonly endpoint: Endpoint;
+  readonly directory: Directory;
+  readonly outbox: Outbox;
+  readonly sentRequests: SentRequests;
+}
 
 const payerOf = (endpoint: Endpoint, { request, causedBy }: Asked): Party =>
   causerOf(request.statement.payload.to, causedBy) ?? endpoint.address;
 
 /** Every device that an addressee has until the request ends must get it. */
-export function sendRequest(endpoint: Endpoint, asked: Asked): Promise<FirstAttempt[]> {
+export function sendRequest({ endpoint, outbox }: SendingParts, asked: Asked): Promise<FirstAttempt[]> {
   const { key: approval, to: addressees } = asked.request.statement.payload;
   const entry = {
     key: postKey("request", asked),
@@ -29,17 +36,18 @@ export function sendRequest(endpoint: Endpoint, asked: Asked): Promise<FirstAtte
     until: deadlineOf(asked.request),
     payer: payerOf(endpoint, asked),
   } as const;
-  return Promise.all(addressees.map((to) => endpoint.part(Outbox).add({ ...entry, to })));
+  return Promise.all(addressees.map((to) => outbox.add({ ...entry, to })));
 }
 
 /** Takes an ended request out of the outbox. Only the devices that were sent it get its outcome. */
-export async function sendOutcome(endpoint: Endpoint, stored: Stored): Promise<FirstAttempt[]> {
+export async function sendOutcome(parts: SendingParts, stored: Stored): Promise<FirstAttempt[]> {
+  const { endpoint, outbox } = parts;
   const { asked } = stored;
   const { key: approval, to: addressees } = asked.request.statement.payload;
-  await Promise.all(addressees.map((to) => endpoint.part(Outbox).remove(to, "request", postKey("request", asked))));
+  await Promise.all(addressees.map((to) => outbox.remove(to, "request", postKey("request", asked))));
   // After its deadline, a device shows the request as expired. The outcome may still say that it was approved.
   const until = Math.max(deadlineOf(asked.request), endpoint.now()) + KEEP_MS;
-  return sendToRecipients(endpoint, stored, {
+  return sendToRecipients(parts, stored, {
     key: postKey("outcome", asked),
     payload: { kind: "outcome", approval },
     until,
@@ -51,17 +59,18 @@ export async function sendOutcome(endpoint: Endpoint, stored: Stored): Promise<F
  *
  * @throws `content-invalid`, or if the store fails.
  */
-export async function sendReply(endpoint: Endpoint, asked: Asked, reply: string | Content): Promise<void> {
+export async function sendReply(parts: SendingParts, asked: Asked, reply: string | Content): Promise<void> {
+  const { endpoint, sentRequests } = parts;
   const at = endpoint.now();
   const content = parseContent(withContext(reply, { at, after: null }));
-  const recipients = await endpoint.part(SentRequests).recipientsOf(asked);
+  const recipients = await sentRequests.recipientsOf(asked);
   const after = Object.fromEntries(recipients.map(({ device, heard }) => [device, heard]));
   const entry = { key: postKey("reply", asked), payload: { kind: "message", content, after } } as const;
-  await sendToRecipients(endpoint, { asked, recipients }, { ...entry, until: at + KEEP_MS });
+  await sendToRecipients(parts, { asked, recipients }, { ...entry, until: at + KEEP_MS });
 }
 
 function sendToRecipients(
-  endpoint: Endpoint,
+  { endpoint, outbox }: SendingParts,
   { asked, recipients }: Stored,
   entry: Pick<NewEntry, "key" | "payload" | "until">,
 ): Promise<FirstAttempt[]> {
@@ -69,7 +78,7 @@ function sendToRecipients(
   const sendTo = (to: Party): Promise<FirstAttempt> => {
     const own = recipients.filter(({ addressee }) => addressee === to);
     const waiting = Object.fromEntries(own.map((recipient) => [recipient.device, recipient.payer ?? payer]));
-    return endpoint.part(Outbox).add({ ...entry, to, payer, waiting });
+    return outbox.add({ ...entry, to, payer, waiting });
   };
   return Promise.all([...new Set(recipients.map(({ addressee }) => addressee))].map(sendTo));
 }
@@ -77,9 +86,9 @@ function sendToRecipients(
 /** `willAnswer` is called for each device before it is sent a request. */
 export function statementSource(
   endpoint: Endpoint,
+  sentRequests: SentRequests,
   willAnswer: (device: AgentAddress) => Promise<void>,
 ): StatementSource {
-  const sentRequests = endpoint.part(SentRequests);
   return async ({ to, payload: { kind, approval: key } }, device, payer) => {
     const asked = await sentRequests.get(key);
     const { request, files, ending } = asked;
@@ -106,33 +115,41 @@ export function statementSource(
 }
 
 /** Whether any device was sent the request. */
-export async function isPostedToAny(endpoint: Endpoint, asked: Asked): Promise<boolean> {
-  for (const { device } of await endpoint.part(SentRequests).recipientsOf(asked))
+export async function isPostedToAny({ endpoint, sentRequests }: SendingParts, asked: Asked): Promise<boolean> {
+  for (const { device } of await sentRequests.recipientsOf(asked))
     if ((await endpoint.findSent(device, postKey("request", asked))) !== undefined) return true;
   return false;
 }
 
 /** How far a request has come for each addressee. It needs no network. */
-export function addresseesOf(endpoint: Endpoint, { asked, recipients }: Stored): Promise<AddresseeState[]> {
+export function addresseesOf(parts: SendingParts, { asked, recipients }: Stored): Promise<AddresseeState[]> {
   const stateOf = async (to: Party): Promise<AddresseeState> => {
     const own = recipients.filter(({ addressee }) => addressee === to);
-    const devices = await Promise.all(own.map((recipient) => progressOf(endpoint, asked, recipient)));
-    const isUsedUp = asked.ending === undefined && own.length >= endpoint.limits.devicesPerRequest;
-    return addresseeState(to, devices, isUsedUp ? "refused" : await obstacleFor(endpoint, asked, to));
+    const devices = await Promise.all(own.map((recipient) => progressOf(parts, asked, recipient)));
+    const isUsedUp = asked.ending === undefined && own.length >= parts.endpoint.limits.devicesPerRequest;
+    return addresseeState(to, devices, isUsedUp ? "refused" : await obstacleFor(parts, asked, to));
   };
   return Promise.all(asked.request.statement.payload.to.map(stateOf));
 }
 
-async function progressOf(endpoint: Endpoint, asked: Asked, recipient: Recipient): Promise<Progress | undefined> {
+async function progressOf(
+  { endpoint, directory }: SendingParts,
+  asked: Asked,
+  recipient: Recipient,
+): Promise<Progress | undefined> {
   // Nobody can answer an open request on a retired device, and its approval will not count.
-  if (asked.ending === undefined && (await Directory.of(endpoint).findRetired(recipient.device))) return undefined;
+  if (asked.ending === undefined && (await directory.findRetired(recipient.device))) return undefined;
   if (decisionIn(recipient) !== undefined) return "decided";
   const post = await endpoint.findSent(recipient.device, postKey("request", asked));
   return post && (post.isCertified ? "stored" : "sent");
 }
 
-async function obstacleFor(endpoint: Endpoint, { ending }: Asked, to: Party): Promise<Obstacle | "ended"> {
-  if (ending === undefined) return endpoint.part(Outbox).obstacleFor(to);
-  const devices = isUser(to) ? await Directory.of(endpoint).stored(to) : undefined;
+async function obstacleFor(
+  { directory, outbox }: SendingParts,
+  { ending }: Asked,
+  to: Party,
+): Promise<Obstacle | "ended"> {
+  if (ending === undefined) return outbox.obstacleFor(to);
+  const devices = isUser(to) ? await directory.stored(to) : undefined;
   return devices?.every(({ state }) => state === "retired") ? "no-device" : "ended";
 }

@@ -22,7 +22,7 @@ import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import { sortable } from "../../rules/util/time.js";
-import { Outbox } from "../delivery/outbox.js";
+import type { Budget } from "../delivery/device_queue.js";
 import { scan, Table } from "../tables/table.js";
 import type { ReceiptKeeper } from "./receipt_keeper.js";
 
@@ -51,10 +51,11 @@ interface OpenLimit {
 
 /** The target of each index entry is an approval's key. */
 export class SentRequests {
-  /** An `AgentObject` sets it when its endpoint has opened. */
-  keeper: ReceiptKeeper | undefined;
+  /** Only a Durable Object has one. */
+  readonly keeper: ReceiptKeeper | undefined;
 
   readonly #endpoint: Endpoint;
+  readonly #budget: Budget | undefined;
   /** The quota of the values refuses only new requests, so that an open one can always end. */
   readonly #newlyAsked: Table<Asked>;
   readonly #asked: Table<Asked>;
@@ -64,9 +65,11 @@ export class SentRequests {
   /** The indexes of the limits of the requests that are not stored yet, by key. Calls that run side by side must count each other. */
   readonly #making = new Map<string, readonly string[]>();
 
-  constructor(endpoint: Endpoint) {
+  constructor(endpoint: Endpoint, keeper: ReceiptKeeper | undefined, budget: Budget | undefined) {
+    this.keeper = keeper;
+    this.#budget = budget;
     this.#endpoint = endpoint;
-    const layout = { ...ASKED, indexesOf: (asked: Asked) => (this.keeper ? workIndexesOf : indexesOfAsked)(asked) };
+    const layout = { ...ASKED, indexesOf: keeper ? workIndexesOf : indexesOfAsked };
     this.#newlyAsked = new Table(endpoint.values, layout);
     this.#asked = new Table(endpoint.exemptValues, layout);
     this.#recipients = new Table(endpoint.exemptValues, {
@@ -74,6 +77,10 @@ export class SentRequests {
       indexesOf: indexesOfRecipient,
       targetOf: ({ key }) => key,
     });
+  }
+
+  /** Tells the listeners of changes until the endpoint ends. */
+  start(): void {
     void this.#follow();
   }
 
@@ -140,7 +147,7 @@ export class SentRequests {
   }
 
   #requireBudget(payer: Party): void {
-    if (this.#endpoint.part(Outbox).budget?.allows(payer, "request") !== false) return;
+    if (this.#budget?.allows(payer, "request") !== false) return;
     const message = `${payer} has used up its budget for this agent's posts: ask again on the next day of UTC`;
     throw new ConclaveError("resource-exhausted", message, { retryable: true });
   }

@@ -11,13 +11,14 @@ import { type EditSchema, compile, isEqual, isObject } from "../../rules/content
 import { ADDRESSEES_MAX, isoTime, isParty, NEED_MAX, type Party } from "../../rules/content/statement.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import { isAgent, partyOf } from "../../rules/addresses.js";
+import { abortable } from "../../rules/util/abort.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { tagOf } from "../../rules/util/kinds.js";
 import { optionCheck } from "../../rules/util/options.js";
 import { DAY_MS } from "../../rules/util/time.js";
 import { signStatement } from "../receipt/statements.js";
-import { userOf } from "../users/devices.js";
+import type { Directory } from "../users/directory.js";
 import { conflict, parseKey, requireFits, Subject } from "./subject.js";
 
 const OPEN_MS_DEFAULT = 7 * DAY_MS;
@@ -148,7 +149,7 @@ export class Terms {
   }
 
   /** Uploads the files, and signs the request. It stores nothing. */
-  async sign(signal: AbortSignal | undefined): Promise<Asked> {
+  async sign(directory: Directory, signal: AbortSignal | undefined): Promise<Asked> {
     const endpoint = this.#endpoint;
     const subject = this.#subject;
     if (this.#expiresAt <= endpoint.clock.now())
@@ -159,7 +160,7 @@ export class Terms {
       // A user may open the app later. But an agent that nobody knows is a mistake in its name.
       if (!(await endpoint.isRegistered(agent, signal && { signal })))
         throw new ConclaveError("unknown-agent", `the Registry does not know ${agent}`);
-      const user = await userOf(endpoint, agent, { signal });
+      const user = await abortable(directory.userOf(agent), signal);
       if (user !== undefined) throw new ConclaveError("invalid-address", `${agent} is a device: ask ${user}`);
     }
     const files = await subject.attach(endpoint, signal);

@@ -9,9 +9,10 @@ import { hasCode, invalidOptions } from "../../rules/errors.js";
 import { DurableObject } from "cloudflare:workers";
 import { errorFields, type Fields } from "../../rules/log/line.js";
 import { Filter, type ListApprovalsOptions } from "../approvals/filter.js";
-import { submitApproval, withdrawApproval, type WithdrawOptions } from "../approvals/request.js";
+import { submitApproval, withdrawApproval } from "../approvals/request.js";
 import type { ApprovalResult, AskedApproval } from "../approvals/result.js";
-import { SentRequests } from "../approvals/sent_requests.js";
+import type { WithdrawOptions } from "../approvals/owned_requests.js";
+import { buildApprovalParts } from "../approvals/parts.js";
 import type { ApprovalOptions } from "../approvals/terms.js";
 import type { Party } from "../../rules/content/statement.js";
 import wasm from "../../conclave_web_client_bg.wasm";
@@ -45,6 +46,7 @@ import { type AgentHost, KeptApprovals } from "./receipts/kept_approvals.js";
 import { OperatorCalls } from "./receipts/operator_calls.js";
 import { ReceiptStore } from "./receipts/receipt_store.js";
 import { Upkeep } from "./receipts/upkeep.js";
+import { ReplyBudget } from "./reply_budget.js";
 import { Schedule } from "./schedule.js";
 import { parsePushed, signedBody } from "./webhook.js";
 
@@ -357,9 +359,11 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
       throw hasCode(thrown, "name-taken") ? nameTaken(name, thrown) : thrown;
     });
     try {
-      endpoint.part(SentRequests).keeper = this.#kept;
+      const budget = new ReplyBudget(storage, endpoint.address);
+      const parts = buildApprovalParts(endpoint, { keeper: this.#kept, budget, onError: this.#report });
       if (!this.#lineage.exists) await this.#kept.adoptAll(endpoint);
       if (this.#lineage.opened(agent, Date.now())) restartMaintenance(storage);
+      parts.start();
       return endpoint;
     } catch (thrown) {
       await endpoint.close();

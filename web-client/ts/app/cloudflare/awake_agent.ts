@@ -18,6 +18,7 @@ import { LimitReports } from "../../rules/object/limits.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 import { settlementOf } from "../../rules/util/settlement.js";
+import { partsOf } from "../parts.js";
 import { Server } from "../serve/server.js";
 import type { MessageHandler } from "../serve/types.js";
 import { type ApprovalHandlers, ResultDispatcher } from "./result_dispatcher.js";
@@ -176,13 +177,7 @@ export class AwakeAgent {
       endpoint
         .enablePush(webhook)
         .catch((error: unknown) => endpoint.log.debug("webhook not registered", errorFields(error)));
-      const results = new ResultDispatcher(
-        endpoint,
-        opened.kept,
-        app,
-        (work) => this.#runExclusive(work),
-        new ReplyBudget(this.#storage, endpoint.address),
-      );
+      const results = new ResultDispatcher(endpoint, opened.kept, app, (work) => this.#runExclusive(work));
       void reportLimits(endpoint, app);
       const server = (this.#server = this.#serverFor(endpoint, app, closing.signal));
       serving = server.run().then(() => {
@@ -210,7 +205,7 @@ export class AwakeAgent {
       refuser.wants(message)
         ? refuser.refuse(message, context)
         : guard.run(context.id, () => app.onMessage(message, context));
-    return new Server(endpoint, handler, {
+    return new Server(partsOf(endpoint), handler, {
       signal,
       alsoHandles: (message) => refuser.wants(message),
       firstRetryMs: FIRST_RETRY_MS,

@@ -12,9 +12,9 @@ import { Bulkhead } from "../../rules/http/bulkhead.js";
 import { type Answer, failure } from "../../rules/http/answer.js";
 import { parseAsking, parseEntry, parseErasure, type Parts, partsOf, parseWithdrawal } from "../../rules/http/body.js";
 import { type BodyLabel, type Call, type ListCall, type Role, tooLarge } from "../../rules/http/call.js";
+import { approvalPartsOf } from "../approvals/parts.js";
 import { Filter } from "../approvals/filter.js";
-import { SentRequests } from "../approvals/sent_requests.js";
-import { submitAs, withdrawAs } from "../approvals/request.js";
+import { submitAs, withdrawAs } from "../approvals/owned_requests.js";
 import type { AskedApproval } from "../approvals/result.js";
 import type { ApprovalOptions } from "../approvals/terms.js";
 import { type CallbackHandlers, Callbacks } from "./callbacks.js";
@@ -47,6 +47,7 @@ interface Host extends CallbackHandlers {
 export class HttpApprovals {
   readonly callbacks: Callbacks;
   readonly #host: Host;
+  readonly #listing = new ListingCheck();
   readonly #longPolls = new LongPolls();
   readonly #calls = new Bulkhead(CALLS_MAX, `the agent is answering ${CALLS_MAX} calls`);
   readonly #waiting = new Bulkhead(WAITS_MAX, `${WAITS_MAX} calls are waiting: call without \`wait\`, or later`);
@@ -60,7 +61,7 @@ export class HttpApprovals {
 
   /** Call it when the endpoint opens. Ends each long poll as soon as its outcome is stored: a slow handler of the app can delay `ended`. */
   opened(endpoint: Endpoint): void {
-    const sentRequests = endpoint.part(SentRequests);
+    const sentRequests = approvalPartsOf(endpoint).sentRequests;
     const endIfDecided = async (key: string): Promise<void> => {
       if ((await sentRequests.find(key))?.ending !== undefined) this.#longPolls.ended(key);
     };
@@ -96,7 +97,7 @@ export class HttpApprovals {
     if (call.kind === "restore")
       return this.#withParts(call.body, body, async (parts) => {
         const entry = parseEntry(parts);
-        await this.#host.use((endpoint) => endpoint.part(ListingCheck).require());
+        await this.#host.use((endpoint) => this.#listing.require(endpoint));
         return operator.restore(entry);
       });
     if (call.kind === "erase") return this.#withParts(call.body, body, (parts) => operator.erase(parseErasure(parts)));
@@ -125,10 +126,10 @@ export class HttpApprovals {
     const options = given as unknown as ApprovalOptions;
     const { key } = options;
     return this.#host.use(async (endpoint) => {
-      const result = await submitAs(endpoint, "http", to, options);
+      const result = await submitAs(approvalPartsOf(endpoint), "http", to, options);
       // Only now, so that a refused call cannot replace the `state` of the request that has its key.
       if (result === undefined && state !== undefined) {
-        const sentRequests = endpoint.part(SentRequests);
+        const sentRequests = approvalPartsOf(endpoint).sentRequests;
         this.callbacks.expect(key, (await sentRequests.get(key)).request.hash, state);
         // A quick result may have been dispatched already.
         if ((await sentRequests.get(key)).ending !== undefined) this.callbacks.ended(key);
@@ -139,7 +140,7 @@ export class HttpApprovals {
 
   async #withdraw(parts: Parts): Promise<object> {
     const { key, ...options } = parseWithdrawal(parts);
-    await this.#host.use((endpoint) => withdrawAs(endpoint, "http", key as string, options));
+    await this.#host.use((endpoint) => withdrawAs(approvalPartsOf(endpoint), "http", key as string, options));
     return this.#view(["http"], key as string);
   }
 

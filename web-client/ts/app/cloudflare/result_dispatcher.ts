@@ -14,12 +14,10 @@ import { RoundRobin } from "../../rules/object/round_robin.js";
 import { isHandedOver } from "../../rules/receipts/stage.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 import { Deferred } from "../../rules/util/deferred.js";
-import { Asker } from "../approvals/asker.js";
+import { approvalPartsOf } from "../approvals/parts.js";
 import { sendReply } from "../approvals/sending.js";
-import { SentRequests } from "../approvals/sent_requests.js";
 import { type ApprovalResult, resultOf } from "../approvals/result.js";
-import type { Budget } from "../delivery/device_queue.js";
-import { Outbox } from "../delivery/outbox.js";
+import type { SentRequests } from "../approvals/sent_requests.js";
 import { firstTime, scan, timeIn } from "../tables/table.js";
 import { withTimeout } from "../serve/timeout.js";
 import type { Reply } from "../serve/reply.js";
@@ -52,27 +50,17 @@ export class ResultDispatcher {
   readonly #receiptWrites = new CoalescingTask(() => this.#writeReceipts());
   #changed = new Deferred();
 
-  constructor(
-    endpoint: Endpoint,
-    kept: KeptApprovals,
-    handlers: ApprovalHandlers,
-    runExclusive: RunExclusive,
-    budget: Budget,
-  ) {
+  constructor(endpoint: Endpoint, kept: KeptApprovals, handlers: ApprovalHandlers, runExclusive: RunExclusive) {
     this.#endpoint = endpoint;
     this.#kept = kept;
     this.#handlers = handlers;
     this.#runExclusive = runExclusive;
-    this.#sentRequests = endpoint.part(SentRequests);
-    const outbox = endpoint.part(Outbox);
-    outbox.budget = budget;
-    outbox.report = (error, ids) => handlers.onError(error, ids);
+    this.#sentRequests = approvalPartsOf(endpoint).sentRequests;
     this.#sentRequests.watch((key) => {
       this.#changed.resolve();
       if (key !== undefined) this.#changedKeys.add(key);
       void this.#receiptWrites.run();
     });
-    endpoint.part(Asker).onFailure = (error) => handlers.onError(error);
   }
 
   /** Hands the results that are due to their owners, one at a time. */
@@ -98,7 +86,11 @@ export class ResultDispatcher {
   /** When the endpoint must open again if no post arrives, in milliseconds since the epoch. */
   async dueAt(): Promise<number> {
     const endpoint = this.#endpoint;
-    const times = [firstTime(endpoint, INDEX.due), firstTime(endpoint, INDEX.handOver), endpoint.part(Outbox).dueAt()];
+    const times = [
+      firstTime(endpoint, INDEX.due),
+      firstTime(endpoint, INDEX.handOver),
+      approvalPartsOf(endpoint).outbox.dueAt(),
+    ];
     const waitMs = Math.min(...(await Promise.all(times))) - endpoint.now();
     return Date.now() + (waitMs < -OVERDUE_WAIT_MS ? OVERDUE_WAIT_MS : waitMs);
   }
@@ -127,7 +119,7 @@ export class ResultDispatcher {
 
   async #handle(key: string): Promise<void> {
     // Gives the outbox the outcome before the handler's reply. It does not wait for the posts, so no addressee delays another's result.
-    const { asked } = await this.#endpoint.part(Asker).reconcile(key);
+    const { asked } = await approvalPartsOf(this.#endpoint).asker.reconcile(key);
     const { stage } = await this.#kept.keepReceipt(this.#endpoint, asked);
     if (!isHandedOver(stage) && belongsTo(asked, "http")) this.#handlers.onHttpResult(key);
     if (!isHandedOver(stage) && belongsTo(asked, "app")) await this.#callApp(key, asked);
@@ -147,7 +139,9 @@ export class ResultDispatcher {
     });
     // Throwing would run `onApproval` again.
     if (reply !== undefined)
-      await sendReply(endpoint, asked, reply).catch((error: unknown) => this.#handlers.onError(error, idsOf(asked)));
+      await sendReply(approvalPartsOf(endpoint), asked, reply).catch((error: unknown) =>
+        this.#handlers.onError(error, idsOf(asked)),
+      );
     endpoint.log.debug("onApproval finished", idsOf(asked));
   }
 }

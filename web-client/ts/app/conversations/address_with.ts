@@ -8,8 +8,9 @@ import { ConclaveError } from "../../rules/errors.js";
 import type { GroupAddress, UserAddress } from "../../rules/types.js";
 import { checkDevice } from "../../rules/users/judgement.js";
 import { abortable } from "../../rules/util/abort.js";
+import { partsOf } from "../parts.js";
 import { type CancelOptions, checkCancel } from "../users/devices.js";
-import { Directory } from "../users/directory.js";
+import type { Directory } from "../users/directory.js";
 
 /**
  * Returns the address of a conversation with these users and agents: `group:` with all names, also for two. So every member can open
@@ -33,7 +34,7 @@ export async function addressWith(
   options: CancelOptions = {},
 ): Promise<GroupAddress> {
   checkCancel(options);
-  const directory = Directory.of(endpoint);
+  const { directory } = partsOf(endpoint);
   const others = parseParties(members).filter((party) => party !== partyOf(endpoint) && party !== endpoint.address);
   checkSize(others.length + 1);
   options.signal?.throwIfAborted();

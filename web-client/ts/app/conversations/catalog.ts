@@ -27,8 +27,11 @@ export class Catalog {
   readonly #changes: Changes;
   readonly #reads = new CoalescingTask(() => this.#read());
   #listing: Listing | undefined;
-  /** Whether the last read has succeeded. */
-  #isCurrent = false;
+  /**
+   * - `unused`: nobody has asked for the listing, so no event causes a read.
+   * - `stale`: a read is running, or the last one has failed.
+   */
+  #phase: "unused" | "stale" | "current" = "unused";
 
   constructor(endpoint: Endpoint, changes: Changes) {
     this.#endpoint = endpoint;
@@ -38,7 +41,7 @@ export class Catalog {
   /** The cached listing, after the refreshes that have been asked for. */
   async get(): Promise<Listing> {
     await this.#reads.idle();
-    return this.#isCurrent && this.#listing ? this.#listing : this.#reads.run();
+    return this.#phase === "current" && this.#listing ? this.#listing : this.#reads.run();
   }
 
   /** Reads the store again, and reports the conversations that differ. The next `get` repeats a read that has failed. */
@@ -47,7 +50,7 @@ export class Catalog {
   }
 
   take(event: EndpointEvent): void {
-    if (this.#isOutdatedBy(event)) void this.refresh();
+    if (this.#phase !== "unused" && this.#isOutdatedBy(event)) void this.refresh();
   }
 
   #isOutdatedBy(event: EndpointEvent): boolean {
@@ -61,7 +64,7 @@ export class Catalog {
 
   async #read(): Promise<Listing> {
     const before = this.#listing;
-    this.#isCurrent = false;
+    this.#phase = "stale";
     const endpoint = this.#endpoint;
     const [conversations, invitations, contacts] = await Promise.all([
       endpoint.conversations(),
@@ -74,7 +77,7 @@ export class Catalog {
       blocked: contacts.flatMap(({ agent, standing }) => (standing === "blocked" ? [agent] : [])),
     };
     this.#listing = after;
-    this.#isCurrent = true;
+    this.#phase = "current";
     if (before !== undefined) this.#changes.report((address) => differs(before, after, address));
     return after;
   }

@@ -47,7 +47,7 @@ export class Composer {
     lastShown: readonly Row[],
   ): Promise<SentPost> {
     checkOptions(options);
-    const { endpoint, unsent } = this.#services;
+    const { endpoint, writer, unsent } = this.#services;
     const { shown = lastShown, replyTo, signal, onProgress } = options;
     if (isBlob(options.files)) throw invalidOptions("`files` is a list, such as `[file]`");
     if (!Array.isArray(shown)) throw invalidOptions("`shown` is a list of rows");
@@ -59,12 +59,12 @@ export class Composer {
       await abortable(this.#roster.checkPosting(), signal);
       body.push(...(await Promise.all(files.map((file) => endpoint.attach(file, { signal, onProgress })))));
     }
-    return unsent.run(this.#address, async () => {
+    const stored = unsent.run(this.#address, async () => {
       await abortable(this.#roster.checkPosting(), signal);
       signal?.throwIfAborted();
       const post = withContext(body, { at: endpoint.now(), after, ...(replyTo && { replyTo: replyTo.hash }) });
-      // Without the signal: a post that is stored after its `send` has rejected would be sent twice.
-      return endpoint.send(this.#address, post, { until: "stored" });
+      return writer.write(this.#address, post);
     });
+    return writer.track(stored);
   }
 }

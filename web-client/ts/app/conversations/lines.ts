@@ -10,7 +10,6 @@ import type { ConversationSummary, Row } from "../../rules/conversations/types.j
 import type { Address } from "../../rules/types.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 import { inParallel } from "../../rules/util/in_parallel.js";
-import { Directory } from "../users/directory.js";
 import type { Listing } from "./catalog.js";
 import type { Affected } from "./changes.js";
 import type { Services } from "./services.js";
@@ -138,7 +137,7 @@ class Line {
     const isChanged = latest.hash !== (this.#latest?.hash ?? null) || latest.posts !== (this.#latest?.posts ?? 0);
     this.#latest = latest;
     // The conversation may have been forgotten, or its user erased, while it was read.
-    const isGone = rows.length === 0 || Directory.of(endpoint).isOfErased(this.address);
+    const isGone = rows.length === 0 || this.#services.directory.isOfErased(this.address);
     if (!isChanged || isGone || endpoint.state.connection.isReadOnly) return;
     // Another tab may have had the post first.
     const stored = await endpoint.values

@@ -33,6 +33,10 @@ export class LookupCache {
     this.#onChange = onChange;
   }
 
+  get size(): number {
+    return this.#results.size;
+  }
+
   /** Returns the cached result, or calls `lookUp`. `undefined` means that there is no result yet. */
   get<T>(key: string, lookUp: () => Promise<T>): Promise<T | undefined> {
     if (this.#results.size >= ENTRIES_MAX) this.#results.clear();

@@ -9,9 +9,9 @@ import { errorFields } from "../../rules/log/line.js";
 import type { Address, AgentAddress, UserAddress } from "../../rules/types.js";
 import { checkDevice, checkOf, type DeviceCheck } from "../../rules/users/judgement.js";
 import { abortable } from "../../rules/util/abort.js";
-import { deviceOf, watchDevices } from "../users/devices.js";
-import { Directory, ErasedUser } from "../users/directory.js";
-import { judgePost } from "../users/judge.js";
+import { type Directory, ErasedUser } from "../users/directory.js";
+import type { Judge } from "../users/judge.js";
+import { watchLists } from "../users/watch_lists.js";
 import type { Changes } from "./changes.js";
 import { LookupCache } from "./lookup_cache.js";
 
@@ -23,24 +23,29 @@ const keyOf = (agent: AgentAddress, ...question: unknown[]): string => `${agent}
 
 export class People {
   readonly #endpoint: Endpoint;
+  readonly #directory: Directory;
+  readonly #judge: Judge;
   readonly #changes: Changes;
   readonly #cache: LookupCache;
   /** The devices that the cache may have answers about. */
   readonly #devices = new Map<UserAddress, Set<AgentAddress>>();
 
-  constructor(endpoint: Endpoint, changes: Changes) {
+  constructor(endpoint: Endpoint, directory: Directory, judge: Judge, changes: Changes) {
     this.#endpoint = endpoint;
+    this.#directory = directory;
+    this.#judge = judge;
     this.#changes = changes;
     this.#cache = new LookupCache(endpoint, (key) => this.#report((agent) => key.startsWith(keyOf(agent))));
   }
 
   /** Follows the stored device lists, which any tab may write, until the endpoint closes. */
   start(): void {
-    watchDevices(this.#endpoint, (user) => {
+    const forget = (user: UserAddress): void => {
       const devices = this.#devices.get(user) ?? new Set();
       for (const agent of devices) this.#cache.forget(keyOf(agent));
       this.#report((agent) => devices.has(agent));
-    });
+    };
+    watchLists(this.#endpoint, this.#directory, forget, () => this.#cache.size > 0 || this.#devices.size > 0);
     void this.#endpoint.closed.then(() => this.#cache.close());
   }
 
@@ -102,7 +107,7 @@ export class People {
     if (user === undefined) return device;
     const key = keyOf(post.author, post.hash, "position" in post && post.position);
     // Until the Registry has answered, the stored list decides.
-    return (await this.#cache.get(key, () => judgePost(this.#endpoint, address, post)))?.device ?? device;
+    return (await this.#cache.get(key, () => this.#judge.check(address, post)))?.device ?? device;
   }
 
   async #member(agent: AgentAddress): Promise<Member> {
@@ -111,14 +116,12 @@ export class People {
       return { agent, user: endpoint.user, device: endpoint.state.connection.isRetired ? "retired" : "ok" };
     if (!looksLikeDevice(agent)) return { agent, user: undefined, device: "ok" };
     const member = await this.#cache.get(keyOf(agent, "member"), () => this.#read(agent, Infinity));
-    return (
-      member ?? { agent, user: undefined, device: checkOf({ kind: "unknown", asks: Directory.of(endpoint).asks }) }
-    );
+    return member ?? { agent, user: undefined, device: checkOf({ kind: "unknown", asks: this.#directory.asks }) };
   }
 
   async #read(agent: AgentAddress, maxAgeMs: number): Promise<Member> {
     try {
-      const device = await deviceOf(this.#endpoint, agent, { maxAgeMs });
+      const device = await this.#directory.deviceOf(agent, maxAgeMs);
       if (device === undefined) return { agent, user: undefined, device: "ok" };
       this.#devices.set(device.user, (this.#devices.get(device.user) ?? new Set()).add(agent));
       return { agent, user: device.user, device: checkDevice(device) };

@@ -9,7 +9,6 @@ import { checkMembership, endingOf, type Member, omitsDevice } from "../../rules
 import type { ConclaveError } from "../../rules/errors.js";
 import type { Address } from "../../rules/types.js";
 import { HOUR_MS } from "../../rules/util/time.js";
-import { Directory } from "../users/directory.js";
 import { lengthOf } from "./page_cache.js";
 import type { Services } from "./services.js";
 
@@ -84,10 +83,9 @@ export class Roster {
 
   /** An unknown device's card still shows whether it is the own user's. */
   async #byItsCard(member: Member): Promise<Member> {
-    const { endpoint } = this.#services;
+    const { endpoint, directory } = this.#services;
     const { user } = endpoint;
-    const isOwn =
-      isUnknown(member) && user !== undefined && (await Directory.of(endpoint).isDeviceOf(user, member.agent));
+    const isOwn = isUnknown(member) && user !== undefined && (await directory.isDeviceOf(user, member.agent));
     return isOwn ? { ...member, user } : member;
   }
 }

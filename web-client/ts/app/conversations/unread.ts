@@ -13,7 +13,7 @@ import type { Address } from "../../rules/types.js";
 import { kindOf } from "../../rules/users/judgement.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
-import { ensureAcknowledged } from "../posts/acknowledge.js";
+import type { InboxCursor, PostReader } from "../posts/reader.js";
 import { type Changes, only } from "./changes.js";
 
 /** The most hashes that are stored for one conversation. */
@@ -30,22 +30,25 @@ export interface Unacknowledged extends Arrival {
 
 export class Unread {
   readonly #endpoint: Endpoint;
+  readonly #reader: PostReader;
   readonly #changes: Changes;
   readonly #reads = new CoalescingTask(() => this.#readInbox());
   /** Each acknowledgment causes a read, and a read may acknowledge. Side by side, those loops would repeat each other's calls. */
   readonly #acknowledgments = new KeyedQueue<Address>();
-  #index = new InboxIndex();
+  #index: InboxIndex;
 
-  constructor(endpoint: Endpoint, changes: Changes) {
+  constructor(endpoint: Endpoint, reader: PostReader, changes: Changes) {
     this.#endpoint = endpoint;
+    this.#reader = reader;
     this.#changes = changes;
+    this.#index = new InboxIndex(reader.cursor());
   }
 
   take(event: EndpointEvent): void {
     if (event.kind === "acknowledgment") this.#remove(event.id);
     if (event.kind === "value" && event.key.startsWith(SEEN))
       this.#changes.report((address) => seenKey(address) === event.key);
-    if (event.kind === "missed") this.#index = new InboxIndex();
+    if (event.kind === "missed") this.#index = new InboxIndex(this.#reader.cursor());
   }
 
   /** Reads the deliveries that have arrived since the last call, and returns those of one conversation. */
@@ -96,7 +99,7 @@ export class Unread {
     const index = await this.#reads.run();
     for (const { id, acknowledge } of deliveries) {
       if (!index.has(id)) continue;
-      await ensureAcknowledged({ acknowledge });
+      await this.#reader.acknowledge({ acknowledge });
       this.#remove(id);
     }
   }
@@ -108,9 +111,9 @@ export class Unread {
 
   async #readInbox(): Promise<InboxIndex> {
     const index = this.#index;
-    for await (const { id, sequence, message, acknowledge } of this.#endpoint.inbox({ from: index.nextSequence })) {
+    for await (const { id, message, acknowledge } of index.cursor.read()) {
       const { address, author, hash, content } = message;
-      index.add({ id, address, author, hash, kind: kindOf(readContent(content)), acknowledge }, sequence);
+      index.add({ id, address, author, hash, kind: kindOf(readContent(content)), acknowledge });
     }
     return index;
   }
@@ -118,12 +121,12 @@ export class Unread {
 
 /** The deliveries that have been read from the inbox. */
 class InboxIndex {
+  readonly cursor: InboxCursor;
   readonly #byAddress = new Map<Address, Map<string, Unacknowledged>>();
   readonly #addresses = new Map<string, Address>();
-  #nextSequence = 0;
 
-  get nextSequence(): number {
-    return this.#nextSequence;
+  constructor(cursor: InboxCursor) {
+    this.cursor = cursor;
   }
 
   has(id: string): boolean {
@@ -134,11 +137,10 @@ class InboxIndex {
     return [...(this.#byAddress.get(address)?.values() ?? [])];
   }
 
-  add(delivery: Unacknowledged, sequence: number): void {
+  add(delivery: Unacknowledged): void {
     const { id, address } = delivery;
     this.#byAddress.set(address, (this.#byAddress.get(address) ?? new Map()).set(id, delivery));
     this.#addresses.set(id, address);
-    this.#nextSequence = sequence + 1;
   }
 
   /** Returns the delivery's conversation, if the index had it. */

@@ -20,8 +20,9 @@ import { ConclaveError } from "../../rules/errors.js";
 import type { Fields } from "../../rules/log/line.js";
 import type { AgentAddress, Content } from "../../rules/types.js";
 import type { Device } from "../../rules/users/device_list.js";
-import { storeOnce } from "../posts/store_once.js";
+import type { PostWriter } from "../posts/writer.js";
 import { scan } from "../tables/table.js";
+import type { Directory } from "../users/directory.js";
 import type { OutboxStore } from "./outbox_store.js";
 
 /** How long a post may wait for the deployment. Only the first one in a conversation needs it. */
@@ -50,10 +51,15 @@ export type StatementSource = (
   payer: Payer,
 ) => Promise<StatementPost | undefined>;
 
-/** What a queue needs of the outbox. */
-export interface QueueOwner {
+/** What the outbox and its stages need. */
+export interface OutboxParts {
+  readonly endpoint: Endpoint;
+  readonly directory: Directory;
+  readonly writer: PostWriter;
+  /** Only a Durable Object has one. */
   readonly budget: Budget | undefined;
-  readonly statements: StatementSource | undefined;
+  readonly statements: StatementSource;
+  /** Gets what the app should know: a user whom no request reaches, or a reply that can never be sent. */
   report(error: unknown, ids: Fields): void;
 }
 
@@ -77,7 +83,7 @@ export interface QueueResult extends DeviceResult {
 export class DeviceQueue {
   readonly #endpoint: Endpoint;
   readonly #store: OutboxStore;
-  readonly #owner: QueueOwner;
+  readonly #parts: OutboxParts;
   readonly #target: Target;
   /** Read when the first entry needs them. */
   #facts: DeviceFacts | undefined;
@@ -86,10 +92,10 @@ export class DeviceQueue {
   #wait: WaitReason | undefined;
   #error: unknown;
 
-  constructor(endpoint: Endpoint, store: OutboxStore, owner: QueueOwner, target: Target) {
-    this.#endpoint = endpoint;
+  constructor(parts: OutboxParts, store: OutboxStore, target: Target) {
+    this.#endpoint = parts.endpoint;
     this.#store = store;
-    this.#owner = owner;
+    this.#parts = parts;
     this.#target = target;
   }
 
@@ -124,7 +130,7 @@ export class DeviceQueue {
       }
       if (this.#posted.length === batch) return;
       const obstacle = await this.#obstacleTo(kind, state);
-      const isAffordable = this.#owner.budget?.allows(payer, kind) ?? true;
+      const isAffordable = this.#parts.budget?.allows(payer, kind) ?? true;
       if (obstacle === undefined && isAffordable) await this.#postOne(entry, payer);
       else this.#wait ??= obstacle ?? "budget";
       // One payer's entries do not hold up another's.
@@ -135,8 +141,6 @@ export class DeviceQueue {
   async #obstacleTo(kind: Kind, state: DeviceFacts["state"]): Promise<WaitReason | undefined> {
     const endpoint = this.#endpoint;
     const { device, isPresent } = this.#target;
-    // The `Asker` resumes the outbox when it starts.
-    if (kind !== "message" && this.#owner.statements === undefined) return "pending";
     if (this.#facts === undefined) {
       // An object knows the posts of a conversation only when it has loaded it, which this call does.
       const needsState = kind === "request" || endpoint.conversationCache !== undefined;
@@ -164,7 +168,7 @@ export class DeviceQueue {
       if (!isPosted) return await store.change(entry, () => undefined);
     } catch (thrown) {
       if (entry.payload.kind !== "message" || !refusesMessage(thrown)) throw thrown;
-      this.#owner.report(thrown, { conversation: device });
+      this.#parts.report(thrown, { conversation: device });
       return store.change(entry, (stored) => withoutDevice(stored, device));
     }
     await store.change(entry, (stored) => withPost(stored, device));
@@ -178,13 +182,13 @@ export class DeviceQueue {
     const post =
       payload.kind === "message"
         ? { content: contentFor(payload, device), ids: { message: key } }
-        : await this.#owner.statements?.({ ...entry, payload }, device, payer);
+        : await this.#parts.statements({ ...entry, payload }, device, payer);
     if (post === undefined) return false;
     const { postId } = await endpoint.clock.withDeadline(POST_LIMIT, undefined, (signal) =>
-      storeOnce(endpoint, device, key, post.content, signal),
+      this.#parts.writer.writeOnce(device, key, post.content, signal),
     );
     endpoint.log.debug(`${payload.kind} posted`, { ...post.ids, conversation: device, post: postId });
-    this.#owner.budget?.charge(payer, payload.kind, post.content);
+    this.#parts.budget?.charge(payer, payload.kind, post.content);
     this.#posted.push(payload.kind);
     return true;
   }

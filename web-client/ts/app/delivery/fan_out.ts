@@ -18,7 +18,7 @@ import {
 import { failureReason } from "../../rules/delivery/wait.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";
 import { LIST_AGE_MS_MAX } from "../../rules/users/device_list.js";
-import { Directory } from "../users/directory.js";
+import type { Directory } from "../users/directory.js";
 import type { OutboxStore } from "./outbox_store.js";
 
 /** What the triggers of one run have asked for. */
@@ -38,10 +38,12 @@ interface Answer extends Found {
 
 export class FanOut {
   readonly #endpoint: Endpoint;
+  readonly #directory: Directory;
   readonly #store: OutboxStore;
 
-  constructor(endpoint: Endpoint, store: OutboxStore) {
+  constructor(endpoint: Endpoint, directory: Directory, store: OutboxStore) {
     this.#endpoint = endpoint;
+    this.#directory = directory;
     this.#store = store;
   }
 
@@ -79,7 +81,7 @@ export class FanOut {
 
   async #lookUp(user: UserAddress, mailbox: Mailbox, { since, heard }: Lookup): Promise<Answer> {
     const endpoint = this.#endpoint;
-    const directory = Directory.of(this.#endpoint);
+    const directory = this.#directory;
     try {
       const { devices, isFresh } = await directory.devices(user, Math.max(endpoint.clock.now() - since, 0) + 1);
       const listed = devices.filter(({ agent }) => agent !== endpoint.address);

@@ -22,17 +22,16 @@ import {
 } from "../../rules/delivery/entry.js";
 import { type Obstacle, obstacleOf } from "../../rules/delivery/mailbox.js";
 import type { EndpointEvent } from "../../rules/events.js";
-import type { Fields } from "../../rules/log/line.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";
 import { inParallel } from "../../rules/util/in_parallel.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import { RecentSet } from "../../rules/util/recent_set.js";
 import { LIST_AGE_MS_MAX } from "../../rules/users/device_list.js";
+import type { PostWriter } from "../posts/writer.js";
 import { DueTimer } from "../tables/due_timer.js";
 import { firstTime, scan } from "../tables/table.js";
-import { userOf } from "../users/devices.js";
-import { Directory, userOfKey } from "../users/directory.js";
-import type { Budget, QueueOwner, StatementSource } from "./device_queue.js";
+import { type Directory, userOfKey } from "../users/directory.js";
+import type { OutboxParts } from "./device_queue.js";
 import { FanOut, type Lookup } from "./fan_out.js";
 import { boxOf, OUTBOX_PREFIX, OutboxStore } from "./outbox_store.js";
 import { Sender } from "./sender.js";
@@ -59,13 +58,10 @@ export interface FirstAttempt {
   readonly result: Promise<unknown>;
 }
 
-export class Outbox implements QueueOwner {
-  /** Only an `AgentObject` has one. */
-  budget: Budget | undefined;
-  /** Gets what the app should know: a user whom no request reaches, or a reply that can never be sent. By default it is logged. */
-  report: (error: unknown, ids: Fields) => void;
-
+export class Outbox {
   readonly #endpoint: Endpoint;
+  readonly #directory: Directory;
+  readonly #writer: PostWriter;
   readonly #store: OutboxStore;
   readonly #fanOut: FanOut;
   readonly #sender: Sender;
@@ -77,32 +73,26 @@ export class Outbox implements QueueOwner {
   /** What the next lookup of each destination must satisfy. */
   readonly #wanted = new Map<Party, Lookup>();
   readonly #resumptions = new KeyedQueue<Obstacle>();
-  readonly #running = new Set<Promise<unknown>>();
-  #statements: StatementSource | undefined;
   #lastOrder = 0;
 
-  /** Use `endpoint.part(Outbox)`. */
-  constructor(endpoint: Endpoint) {
+  constructor(parts: OutboxParts) {
+    const { endpoint, directory, writer } = parts;
     this.#endpoint = endpoint;
-    this.report = (error, ids) => endpoint.log.failed("delivery", error, ids);
+    this.#directory = directory;
+    this.#writer = writer;
     this.#store = new OutboxStore(endpoint);
-    this.#fanOut = new FanOut(endpoint, this.#store);
-    this.#sender = new Sender(endpoint, this.#store, this);
+    this.#fanOut = new FanOut(endpoint, directory, this.#store);
+    this.#sender = new Sender(parts, this.#store);
     this.#timer = new DueTimer(endpoint, [INDEX.due, INDEX.review], (target) => this.#runDue(target));
-    if (endpoint.state.connection.isReadOnly) return;
+  }
+
+  /** Resumes what waits, and follows the endpoint's events until it ends. */
+  start(): void {
+    const { state, conversationCache } = this.#endpoint;
+    if (state.connection.isReadOnly) return;
     void this.#inBackground(this.#timer.run());
-    if (endpoint.conversationCache === undefined) this.#resume(ENDED_BY.missed);
+    this.#resume(conversationCache === undefined ? ENDED_BY.missed : ["pending"]);
     void this.#follow();
-  }
-
-  get statements(): StatementSource | undefined {
-    return this.#statements;
-  }
-
-  /** Requests and outcomes wait until this is set. */
-  set statements(source: StatementSource) {
-    this.#statements = source;
-    this.#resume(["pending"]);
   }
 
   /**
@@ -149,13 +139,12 @@ export class Outbox implements QueueOwner {
 
   /** A device has said hello. It gets its user's entries if the Registry lists it for that user. */
   async welcome(device: AgentAddress): Promise<void> {
-    const endpoint = this.#endpoint;
-    const { clock } = endpoint;
+    const { clock } = this.#endpoint;
     const isRepeated = this.#welcomed.has(device, clock.monotonic());
     if (!isRepeated) this.#welcomed.add(device, clock.monotonic());
     const since = clock.now() - (isRepeated ? HELLO_PAUSE_MS : 0);
-    const user = await userOf(endpoint, device);
-    if (user === undefined || (await Directory.of(endpoint).findRetired(device)) !== undefined) return;
+    const user = await this.#directory.userOf(device);
+    if (user === undefined || (await this.#directory.findRetired(device)) !== undefined) return;
     await this.#heardFrom(user, device, since);
   }
 
@@ -167,11 +156,6 @@ export class Outbox implements QueueOwner {
   /** When the endpoint must be open for a retry. The daily review waits for the next opening. */
   dueAt(): Promise<number> {
     return firstTime(this.#endpoint, INDEX.due);
-  }
-
-  /** Resolves when everything that can be posted now is posted. */
-  async flush(): Promise<void> {
-    while (this.#running.size > 0) await Promise.all(this.#running);
   }
 
   async #follow(): Promise<void> {
@@ -202,7 +186,7 @@ export class Outbox implements QueueOwner {
   async #certifiedBy(device: AgentAddress): Promise<void> {
     const endpoint = this.#endpoint;
     this.#sender.heard(device);
-    const user = await userOf(endpoint, device);
+    const user = await this.#directory.userOf(device);
     if (user !== undefined) await this.#heardFrom(user, device, endpoint.clock.now() - LIST_AGE_MS_MAX);
     // A device can also be written to by its own address.
     if ((await this.#store.someEntryIn(await boxOf(device))) !== undefined) await this.#post(device);
@@ -262,12 +246,8 @@ export class Outbox implements QueueOwner {
     });
   }
 
-  /** Lets `flush` wait for the work, and logs its failure. What it has left undone is due, so the timer repeats it. */
+  /** Lets `Endpoint.settled` wait for the work, and logs its failure. What it has left undone is due, so the timer repeats it. */
   #inBackground(work: Promise<unknown>): Promise<unknown> {
-    const running = work
-      .catch(this.#endpoint.log.onFailure("working on the outbox"))
-      .finally(() => this.#running.delete(running));
-    this.#running.add(running);
-    return running;
+    return this.#writer.track(work.catch(this.#endpoint.log.onFailure("working on the outbox")));
   }
 }

@@ -9,8 +9,7 @@ import { PRESENT_MS } from "../../rules/delivery/window.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { RecentSet } from "../../rules/util/recent_set.js";
-import { Directory } from "../users/directory.js";
-import { DeviceQueue, type QueueOwner, type QueueResult } from "./device_queue.js";
+import { DeviceQueue, type OutboxParts, type QueueResult } from "./device_queue.js";
 import type { OutboxStore } from "./outbox_store.js";
 
 /** How many older entries a device gets in one attempt. A new entry then waits for few posts, however long the queue is. */
@@ -19,13 +18,13 @@ const BATCH = 16;
 export class Sender {
   readonly #endpoint: Endpoint;
   readonly #store: OutboxStore;
-  readonly #owner: QueueOwner;
+  readonly #parts: OutboxParts;
   readonly #present = new RecentSet<AgentAddress>(PRESENT_MS);
 
-  constructor(endpoint: Endpoint, store: OutboxStore, owner: QueueOwner) {
-    this.#endpoint = endpoint;
+  constructor(parts: OutboxParts, store: OutboxStore) {
+    this.#endpoint = parts.endpoint;
     this.#store = store;
-    this.#owner = owner;
+    this.#parts = parts;
   }
 
   /** The device has certified a post, and so is present. */
@@ -43,12 +42,12 @@ export class Sender {
     const store = this.#store;
     const mailbox = await store.mailboxOf(to);
     const fresh = (await store.unsettledIn(mailbox.box)).filter(({ stage }) => stage === "assigned");
-    const listed = isUser(to) ? await Directory.of(endpoint).stored(to) : [{ agent: to, state: "active" } as const];
+    const listed = isUser(to) ? await this.#parts.directory.stored(to) : [{ agent: to, state: "active" } as const];
     const post = (device: AgentAddress): Promise<QueueResult> => {
       const state = listed?.find(({ agent }) => agent === device)?.state ?? "retired";
       const isPresent = this.#present.has(device, endpoint.clock.monotonic());
       const target = { box: mailbox.box, device, state, isPresent, batch: BATCH + fresh.length };
-      return new DeviceQueue(endpoint, store, this.#owner, target).post();
+      return new DeviceQueue(this.#parts, store, target).post();
     };
     const waiting = [...(Object.keys(mailbox.waits) as AgentAddress[]), ...fresh.flatMap(waitingDevices)];
     const results = await Promise.all([...new Set([...mailbox.devices, ...waiting])].map(post));
@@ -81,6 +80,6 @@ export class Sender {
     // Asking a user before her first visit is no error, but a mistyped id looks the same.
     if (obstacle === "no-device") return log.warn("user has no device", { to });
     const message = `${to} cannot be sent new requests, because ${WAIT_TEXTS[obstacle]}`;
-    this.#owner.report(new ConclaveError("certification-unavailable", message, { retryable: true }), { to });
+    this.#parts.report(new ConclaveError("certification-unavailable", message, { retryable: true }), { to });
   }
 }

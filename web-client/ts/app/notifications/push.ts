@@ -6,12 +6,12 @@
  */
 import { openExisting, type OpenOptions } from "../../endpoint/index.js";
 import { markHidden } from "../../rules/content/hidden.js";
-import { readContent } from "../../rules/content/read.js";
 import { contentText } from "../../rules/content/text.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { PostEvent } from "../../rules/events.js";
 import { abortable } from "../../rules/util/abort.js";
-import { unseenPosts } from "./unseen.js";
+import { partsOf } from "../parts.js";
+import { type FindOpenPosts, unseenPosts } from "./unseen.js";
 import { scope } from "./scope.js";
 import { Tray } from "./tray.js";
 import type { AgentAddress, Message, UserAddress } from "../../rules/types.js";
@@ -54,7 +54,7 @@ export type DescribePost = (
 
 /**
  * Handles a push of `Endpoint.enablePush`. Shows a plain notification at once, opens the agent, lets it sign and vote, and replaces that
- * notification by one for each new post of a known agent. That of a request for approval goes when the request ends.
+ * notification by one for each new post of a known agent.
  * It acknowledges nothing. Outside Safari, it shows nothing while a page is visible.
  *
  * Pass the options that the page opens with. No page may be open, so a `credential` function must get its token by itself.
@@ -78,7 +78,17 @@ export function handlePush(
   options: OpenOptions | Promise<OpenOptions>,
   describe: DescribePost = authorAndText,
 ): Promise<void> {
-  const handled = handle(event, options, describe);
+  return handlePushWith(event, options, describe, undefined);
+}
+
+/** `handlePush` for a package that has posts of its own. `findOpen` says which of them need a notification. */
+export function handlePushWith(
+  event: PushMessageEvent,
+  options: OpenOptions | Promise<OpenOptions>,
+  describe: DescribePost,
+  findOpen: FindOpenPosts | undefined,
+): Promise<void> {
+  const handled = handle(event, options, describe, findOpen);
   event.waitUntil(handled);
   return handled;
 }
@@ -122,6 +132,7 @@ async function handle(
   event: PushMessageEvent,
   given: OpenOptions | Promise<OpenOptions>,
   describe: DescribePost,
+  findOpen: FindOpenPosts | undefined,
 ): Promise<void> {
   // Nothing that can fail comes before the notification: browsers punish a push that shows none.
   const [shown, loaded] = await Promise.allSettled([Tray.open(event), given]);
@@ -140,10 +151,7 @@ async function handle(
       await endpoint.settled({ ...quiet, signal }).catch((thrown: unknown) => {
         if (!signal.aborted) throw thrown;
       });
-      await unseenPosts(endpoint, async ({ posts, hasOthers, hasSilent, open }) => {
-        await tray.add([...posts.keys()], (post) => describe(post, posts.get(post) ?? post.author), hasOthers);
-        await tray.closeEnded(open, hasSilent);
-      });
+      await unseenPosts(partsOf(endpoint), (unseen) => tray.update(unseen, describe), findOpen);
     };
     await fetchAndShow({});
     if (endpoint.state.connection.isRetired) {
@@ -161,10 +169,8 @@ async function handle(
   }
 }
 
-function authorAndText(post: PostEvent | Message, from: AgentAddress | UserAddress): ReturnType<DescribePost> {
+/** The default words of a notification: its author's name, and its text. */
+export function authorAndText(post: PostEvent | Message, from: AgentAddress | UserAddress): ReturnType<DescribePost> {
   const name = markHidden(from.slice(from.indexOf(":") + 1));
-  const { approval, text } = readContent(post.content);
-  // A request has its asker's own signature, and needs no certificate. The page shows the rest of it.
-  if (approval !== undefined) return { title: name, body: markHidden(text) };
   return { title: post.kind === "post" ? `${name} (not certified yet)` : name, body: contentText(post.content) };
 }

@@ -4,13 +4,10 @@
  * Browsers require a notification for each push. So a generic placeholder, the *plain* notification, is shown at once, and is closed
  * when the posts have their own.
  */
-import { readContent } from "../../rules/content/read.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import type { DescribePost, PushMessageEvent } from "./push.js";
 import { firstWithApp, scope, windows } from "./scope.js";
-
-type ShownPost = Parameters<DescribePost>[0];
-type Describe = (post: ShownPost) => ReturnType<DescribePost>;
+import type { Unseen } from "./unseen.js";
 
 /** The tag of the plain notification, and the start of every post's tag. */
 const TAG = "conclave";
@@ -76,29 +73,32 @@ export class Tray {
     await (open?.focus() ?? scope.clients.openWindow(navigate));
   }
 
-  /** Shows posts in place of the plain notification. `hasOthers` keeps the plain one if there is no post to show. */
-  async add(posts: readonly ShownPost[], describe: Describe, hasOthers: boolean): Promise<void> {
+  /** Shows what is new, and closes what has ended. */
+  async update(unseen: Unseen, describe: DescribePost): Promise<void> {
+    await this.#add(unseen, describe);
+    if (unseen.open !== undefined) await this.#closeEnded(unseen.open, unseen.others);
+  }
+
+  /** Shows posts in place of the plain notification. That one stays if it stands for something, and no post is shown. */
+  async #add({ posts, others, open }: Unseen, describe: DescribePost): Promise<void> {
     if (this.#state === "hidden") return;
     let shown = 0;
-    for (const post of posts) {
-      const words = wordsFor(post, describe);
+    for (const [post, from] of posts) {
+      const words = wordsFor(() => describe(post, from));
       if (words === undefined) continue;
-      const data = { address: post.address, ...(readContent(post.content).approval && { request: post.hash }) };
+      const data = { address: post.address, ...(open?.has(post.hash) && { request: post.hash }) };
       await this.#show(words.title, { tag: `${TAG} ${post.hash}`, body: words.body, silent: true, data });
       shown += 1;
     }
     if (shown > 0) {
       this.#state = "replaced";
       await this.tidy();
-    } else if ((hasOthers || posts.length > 0) && this.#state === "plain") this.#state = "wanted";
+    } else if ((others === "plain" || posts.size > 0) && this.#state === "plain") this.#state = "wanted";
   }
 
-  /**
-   * Closes the notifications of requests that are not among the `open` ones. With `hasSilent`, the plain one goes too, unless it stands
-   * for something else: nobody needs to be told that a request has ended.
-   */
-  async closeEnded(open: ReadonlySet<string>, hasSilent: boolean): Promise<void> {
-    let isExplained = hasSilent;
+  /** Closes the notifications of the posts that are no longer open. If that explains the push, the plain one goes too. */
+  async #closeEnded(open: ReadonlySet<string>, others: Unseen["others"]): Promise<void> {
+    let isExplained = others === "silent";
     const showing = await listShowing();
     for (const notification of showing.filter(isOfPost)) {
       const { request } = notification.data as { request?: string };
@@ -130,9 +130,9 @@ export class Tray {
 }
 
 /** A member chooses a post's content. One that the app's function cannot word must not hide all later posts. */
-function wordsFor(post: ShownPost, describe: Describe): ReturnType<DescribePost> | undefined {
+function wordsFor(describe: () => ReturnType<DescribePost>): ReturnType<DescribePost> | undefined {
   try {
-    const { title, body } = describe(post);
+    const { title, body } = describe();
     return { title, body: body.slice(0, BODY_LENGTH_MAX) };
   } catch (thrown) {
     reportError(thrown);

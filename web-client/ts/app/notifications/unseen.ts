@@ -1,14 +1,13 @@
 /**
- * Finds the posts that no earlier push has shown, with a stored cursor into the inbox. Otherwise each push would bring back the
- * notifications that the user has dismissed.
+ * A push must not bring back the notifications that the user has dismissed. So this file stores a cursor into the inbox, finds the
+ * posts that no earlier push has shown, and decides how each is announced. Start at `unseenPosts`.
  */
-import { readContent } from "../../rules/content/read.js";
 import type { Endpoint } from "../../endpoint/index.js";
+import { readContent } from "../../rules/content/read.js";
 import type { PostEvent } from "../../rules/events.js";
-import type { AgentAddress, Delivery, Message, UserAddress } from "../../rules/types.js";
-import { FormerAskers } from "../approvals/former_askers.js";
-import { judgePost } from "../users/judge.js";
-import { openRequests } from "./requests.js";
+import type { AgentAddress, Message, UserAddress } from "../../rules/types.js";
+import type { PostReader } from "../posts/reader.js";
+import type { Judge } from "../users/judge.js";
 
 const SEEN = "notifications/seen";
 
@@ -23,51 +22,90 @@ interface Seen {
   readonly hashes: readonly string[];
 }
 
-/** What has arrived since the cursor. */
-export interface Unseen {
-  /** The known agents' new posts, oldest first and each with who it is from. Of an approval's posts, only an open request is one. */
-  readonly posts: ReadonlyMap<PostEvent | Message, AgentAddress | UserAddress>;
-  /** Whether there is an invitation, or a new post of a stranger, a blocked agent or a device that does not count. Their text is never shown. */
-  readonly hasOthers: boolean;
-  /** Whether another post of an approval has come, such as its outcome. */
-  readonly hasSilent: boolean;
-  /** The `hash` of every open request, new or not. */
+type NewPost = PostEvent | Message;
+
+/** How a new post is announced. */
+type Announcement =
+  /** By a notification of its own, with its author and its text. */
+  | { readonly kind: "described"; readonly post: NewPost; readonly from: AgentAddress | UserAddress }
+  /** By the plain notification alone, because its text must not be shown. A stranger's post is an example. */
+  | { readonly kind: "plain" }
+  /** Not at all, but it explains the push, so the plain notification can go. The end of a request is an example. */
+  | { readonly kind: "silent" }
+  /** Not at all: it is a signal between programs. */
+  | { readonly kind: "none" };
+
+/** What a package on top knows about the posts that are no messages. */
+export interface OpenPosts {
+  /** Those of the known agents whose posts may be shown. */
+  readonly trusted: ReadonlySet<AgentAddress>;
+  /** The `hash` of each such post that waits for the person, new or not. The others get no notification, and lose the one they have. */
   readonly open: ReadonlySet<string>;
 }
 
-/** Passes what is new to `show`, and then remembers it. */
-export async function unseenPosts(endpoint: Endpoint, show: (unseen: Unseen) => Promise<void>): Promise<void> {
+/** Called after the new posts were read. Without it, a post that is neither a message nor a signal keeps the plain notification. */
+export type FindOpenPosts = (endpoint: Endpoint, known: ReadonlySet<AgentAddress>) => Promise<OpenPosts>;
+
+/**
+ * What has arrived since the cursor.
+ *
+ * @internal
+ */
+export interface Unseen {
+  /** The posts to describe, oldest first and each with who it is from. */
+  readonly posts: ReadonlyMap<NewPost, AgentAddress | UserAddress>;
+  /** The strongest announcement of the other posts. An invitation counts as `plain`. */
+  readonly others: "plain" | "silent" | "none";
+  readonly open: OpenPosts["open"] | undefined;
+}
+
+/**
+ * Passes what is new to `show`, and then remembers it.
+ *
+ * @internal
+ */
+export async function unseenPosts(
+  { endpoint, reader, judge }: { endpoint: Endpoint; reader: PostReader; judge: Judge },
+  show: (unseen: Unseen) => Promise<void>,
+  findOpen?: FindOpenPosts,
+): Promise<void> {
   const contacts = await endpoint.contacts();
   const known = new Set(contacts.filter(({ standing }) => standing === "known").map(({ agent }) => agent));
-  for (const asker of await endpoint.part(FormerAskers).get()) known.delete(asker);
-  let { from, hashes } = (await endpoint.values.get<Seen>(SEEN)) ?? { from: 0, hashes: [] };
-  const passed = new Set(hashes);
-  const posts: [PostEvent | Message, AgentAddress | UserAddress][] = [];
-  let hasOthers = endpoint.state.invitations.length > 0;
-  let hasSilent = false;
-  const take = async (post: PostEvent | Message): Promise<void> => {
-    if (passed.has(post.hash)) return;
-    passed.add(post.hash);
-    // A stranger's post causes no lookup.
-    if (!known.has(post.author)) return void (hasOthers ||= readContent(post.content).signal === undefined);
-    const { kind, from, device } = await judgePost(endpoint, post.address, post);
-    if (kind === "signal") return;
-    if (device !== "ok") hasOthers = true;
-    else if (kind === "approval" && !open.has(post.hash)) hasSilent = true;
-    else if (posts.push([post, from]) > POSTS_MAX) posts.shift();
-  };
+  const seen = (await endpoint.values.get<Seen>(SEEN)) ?? { from: 0, hashes: [] };
   // Before the inbox: a post that is certified in between is then found twice, and not lost.
   const unfinished = endpoint.state.posts.filter(({ author }) => author !== endpoint.address);
-  const deliveries: Delivery[] = [];
-  for await (const delivery of endpoint.inbox({ from })) deliveries.push(delivery);
-  // After both, so that it knows every request among them.
-  const open = await openRequests(endpoint, known);
-  for (const { sequence, message } of deliveries) {
-    await take(message);
-    from = sequence + 1;
+  const cursor = reader.cursor(seen.from);
+  const certified: Message[] = [];
+  for await (const { message } of cursor.read()) certified.push(message);
+  const { trusted, open } = (await findOpen?.(endpoint, known)) ?? { trusted: known };
+
+  const passed = new Set(seen.hashes);
+  const announcements: Announcement[] = endpoint.state.invitations.length > 0 ? [{ kind: "plain" }] : [];
+  for (const post of [...certified, ...unfinished]) {
+    if (!passed.has(post.hash)) announcements.push(await announcementOf(post, judge, trusted, open));
+    passed.add(post.hash);
   }
-  for (const post of unfinished) await take(post);
-  hashes = unfinished.map(({ hash }) => hash);
-  await show({ posts: new Map(posts), hasOthers, hasSilent, open });
-  await endpoint.values.put(SEEN, { from, hashes } satisfies Seen);
+  await show({ ...summarize(announcements), open });
+  await endpoint.values.put(SEEN, { from: cursor.position, hashes: unfinished.map(({ hash }) => hash) } satisfies Seen);
+}
+
+async function announcementOf(
+  post: NewPost,
+  judge: Judge,
+  trusted: OpenPosts["trusted"],
+  open: Unseen["open"],
+): Promise<Announcement> {
+  // A stranger's post causes no lookup.
+  if (!trusted.has(post.author)) return { kind: readContent(post.content).signal ? "none" : "plain" };
+  const { kind, from, device } = await judge.check(post.address, post);
+  if (kind === "signal") return { kind: "none" };
+  if (device !== "ok") return { kind: "plain" };
+  if (kind === "message" || open?.has(post.hash)) return { kind: "described", post, from };
+  return { kind: open === undefined ? "plain" : "silent" };
+}
+
+function summarize(announcements: readonly Announcement[]): Pick<Unseen, "posts" | "others"> {
+  const described = announcements.filter((one) => one.kind === "described").slice(-POSTS_MAX);
+  const others = (["plain", "silent"] as const).find((kind) => announcements.some((one) => one.kind === kind));
+  return { posts: new Map(described.map(({ post, from }) => [post, from])), others: others ?? "none" };
 }

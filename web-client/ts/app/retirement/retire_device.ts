@@ -1,18 +1,16 @@
-/** The public function `retireDevice`. It is not in `users/`, because it waits for `approvals/`, which builds on that folder. */
+/** A person signs out, or has lost a device. The public function `retireDevice` ends that device at the Registry. */
 import type { Endpoint } from "../../endpoint/index.js";
 import { looksLikeDevice } from "../../rules/addresses.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";
-import { ReceivedRequests } from "../approvals/received_requests.js";
+import { partsOf } from "../parts.js";
 import { type CancelOptions, checkAgent, checkCancel, checkUser } from "../users/devices.js";
-import { Directory } from "../users/directory.js";
-import { untilPostsHaveLeft } from "./unsent.js";
 
 /**
  * Ends a device of the endpoint's own user for good; by default this one. Safe to repeat. The device keeps its history until
  * `Endpoint.reset` is called there.
  *
- * - This device first sends its stored posts, and its decisions on open requests. If one has not left after 10 seconds, the call
+ * - This device first sends its stored posts. If one has not left after 10 seconds, the call
  *   fails with `delivery-pending`, and the device is not retired. A post that has left but is not certified may never be.
  * - A retired device still opens. Its `state.connection.isRetired` is set, and a send fails with `device-retired`.
  * - A group keeps the device as a member. A group of three then certifies no more posts. A larger one continues, and a modified
@@ -32,12 +30,12 @@ export async function retireDevice(
   const { user } = endpoint;
   checkUser(user);
   if (!looksLikeDevice(agent)) throw new ConclaveError("not-found", `${agent} is no device`);
+  const { directory, signOut } = partsOf(endpoint);
   // The deployment serves no call of a retired device, so it could not send its posts or end its pushes afterwards.
   const { push, connection } = endpoint.state;
   if (agent === endpoint.address && !connection.isRetired) {
-    const { signal } = options;
-    await Promise.all([endpoint.part(ReceivedRequests).untilSent(signal), untilPostsHaveLeft(endpoint, signal)]);
+    await signOut.prepare(options.signal);
     if (push !== undefined) await endpoint.disablePush();
   }
-  await Directory.of(endpoint).retire(user, agent, options.signal);
+  await directory.retire(user, agent, options.signal);
 }

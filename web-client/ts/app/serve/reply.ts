@@ -8,6 +8,7 @@ import { withContext } from "../../rules/content/context.js";
 import { readContext } from "../../rules/content/read.js";
 import { ConclaveError, hasCode } from "../../rules/errors.js";
 import type { Content, Message } from "../../rules/types.js";
+import type { PostWriter } from "../posts/writer.js";
 
 /** The reply to a message, or nothing. */
 export type Reply = string | Content | undefined | void;
@@ -23,12 +24,14 @@ interface Attempt {
 
 export class Replier {
   readonly #endpoint: Endpoint;
+  readonly #writer: PostWriter;
   readonly #message: Message;
   /** Plain JavaScript can return anything as a reply. It is `undefined` if there is none, or once it has been dropped. */
   #reply: unknown;
 
-  constructor(endpoint: Endpoint, message: Message, reply: unknown) {
+  constructor(endpoint: Endpoint, writer: PostWriter, message: Message, reply: unknown) {
     this.#endpoint = endpoint;
+    this.#writer = writer;
     this.#message = message;
     this.#reply = reply;
   }
@@ -36,7 +39,7 @@ export class Replier {
   /** Safe to repeat. It throws if a later attempt may succeed. */
   async send(attempt: Attempt): Promise<void> {
     try {
-      if (this.#reply !== undefined) await this.#store(checked(this.#reply), attempt);
+      if (this.#reply !== undefined) await this.#writer.track(this.#store(checked(this.#reply), attempt));
     } catch (error) {
       if (!hasCode(error, "content-invalid", "blocked", "forgotten")) throw error;
       this.#reply = undefined;
@@ -50,7 +53,7 @@ export class Replier {
     if ((await endpoint.findSent(address, hash)) !== undefined) return;
     const hasContext = typeof reply !== "string" && readContext(reply) !== undefined;
     const content = hasContext ? reply : withContext(reply, { at: endpoint.now(), after: hash, replyTo: hash });
-    await endpoint.sendOnce(address, hash, content, { until: "stored", signal });
+    await this.#writer.writeOnce(address, hash, content, signal);
     onStored(content);
   }
 }

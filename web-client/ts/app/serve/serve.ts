@@ -2,6 +2,7 @@
 import type { Endpoint } from "../../endpoint/index.js";
 import { invalidOptions } from "../../rules/errors.js";
 import { optionCheck } from "../../rules/util/options.js";
+import { partsOf } from "../parts.js";
 import { Server } from "./server.js";
 import type { MessageHandler, ServeOptions } from "./types.js";
 
@@ -42,5 +43,5 @@ export async function serve(endpoint: Endpoint, handler: MessageHandler, options
   if (![concurrency, timeoutMs].every((one) => Number.isSafeInteger(one) && one > 0))
     throw invalidOptions("`concurrency` and `timeoutMs` are positive whole numbers");
   if (!Array.isArray(preferred)) throw invalidOptions("`preferred` is a list of addresses");
-  return new Server(endpoint, handler, options).run();
+  return new Server(partsOf(endpoint), handler, options).run();
 }

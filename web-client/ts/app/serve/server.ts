@@ -1,23 +1,24 @@
 /**
- * The message consumer behind `serve` and `AgentObject`. Start at `Server.run`.
+ * An agent must answer each message once, also across crashes, and no sender may keep it from the others. This loop does that for
+ * `serve` and `AgentObject`. Start at `Server.run`.
  *
  * Each message passes three steps: `#check` filters it, `#handle` calls the app, and `#finish` stores the reply and acknowledges it.
  * So delivery is at least once (the conversation specification, "Pending runtime delivery"). A `FairScheduler` chooses which step
  * runs next. A message that may not be handled yet is *held*: it stays unacknowledged, and is checked again later.
  */
 import type { Endpoint } from "../../endpoint/index.js";
-import { failureReason } from "../../rules/delivery/wait.js";
+import { hasCode } from "../../rules/errors.js";
 import { errorFields, type Fields } from "../../rules/log/line.js";
 import type { Level } from "../../rules/log/logger.js";
 import { type Job, type Rank, type Step, FairScheduler } from "../../rules/serve/fair_scheduler.js";
 import type { AgentAddress, Content, Delivery, UserAddress } from "../../rules/types.js";
 import { userKey } from "../../rules/users/principal.js";
 import { isUser, looksLikeDevice } from "../../rules/addresses.js";
-import { linkedController } from "../../rules/util/abort.js";
-import { Asker } from "../approvals/asker.js";
-import { ensureAcknowledged } from "../posts/acknowledge.js";
+import { abortable, linkedController } from "../../rules/util/abort.js";
+import type { PostReader } from "../posts/reader.js";
+import type { PostWriter } from "../posts/writer.js";
 import { userOfKey } from "../users/directory.js";
-import { judgePost } from "../users/judge.js";
+import type { Judge } from "../users/judge.js";
 import { HANDLING_MS_MAX, withTimeout } from "./timeout.js";
 import { Replier } from "./reply.js";
 import type { MessageHandler, ServeEvent, ServeOptions } from "./types.js";
@@ -35,13 +36,20 @@ const LOG_LEVELS: Record<ServeEvent["kind"], Level> = {
 /** Runs a handler under the `AgentObject`'s mutex. The handler's timeout begins when it has the lock. */
 export type RunExclusive = <T>(work: () => Promise<T>) => Promise<T>;
 
+interface ServerParts {
+  readonly endpoint: Endpoint;
+  readonly judge: Judge;
+  readonly reader: PostReader;
+  readonly writer: PostWriter;
+}
+
 /** The internal options that only an `AgentObject` sets. */
 interface Hosting {
   readonly firstRetryMs?: number;
   readonly runExclusive?: RunExclusive;
   /** Gets the error of each event but `dropped`, with the ids for the log. */
   readonly onError?: (error: unknown, ids: Fields) => void;
-  /** Selects steps of approvals that the handler gets too. */
+  /** Selects the posts that are no messages, and that the handler gets too. */
   readonly alsoHandles?: (message: Delivery["message"]) => boolean;
   /** Limits the replies that one party can cause. */
   readonly replies?: {
@@ -67,10 +75,11 @@ type Next = Step | "hold" | "hold-for-device" | "done";
 
 export class Server {
   readonly #endpoint: Endpoint;
+  readonly #judge: Judge;
+  readonly #reader: PostReader;
+  readonly #writer: PostWriter;
   /** The conversations in which a reply waits, because they have too many uncertified posts. */
   readonly #full = new Set<string>();
-  /** Gets the decisions among the messages. Creating it also resumes the endpoint's open approvals. */
-  readonly #asker: Asker;
   readonly #handler: MessageHandler;
   readonly #options: ServeOptions & Hosting;
   readonly #scheduler: FairScheduler<Work>;
@@ -78,9 +87,15 @@ export class Server {
   readonly #running = new Set<Promise<void>>();
   #cancelRetry = (): void => undefined;
 
-  constructor(endpoint: Endpoint, handler: MessageHandler, options: ServeOptions & Hosting) {
+  constructor(
+    { endpoint, judge, reader, writer }: ServerParts,
+    handler: MessageHandler,
+    options: ServeOptions & Hosting,
+  ) {
     this.#endpoint = endpoint;
-    this.#asker = endpoint.part(Asker);
+    this.#judge = judge;
+    this.#reader = reader;
+    this.#writer = writer;
     this.#handler = handler;
     this.#options = options;
     this.#scheduler = new FairScheduler(options.concurrency ?? 1, options.firstRetryMs ?? FIRST_RETRY_MS);
@@ -94,12 +109,11 @@ export class Server {
 
   /** Call it once. When it has settled, no further step begins. */
   async run(): Promise<void> {
-    const endpoint = this.#endpoint;
     const { signal } = this.#ending;
     const { takeOver = false } = this.#options;
     void this.#releaseOnChanges();
     try {
-      for await (const delivery of endpoint.messages({ takeOver, signal })) {
+      for await (const delivery of this.#reader.exclusiveCursor({ takeOver, signal })) {
         const { id, sequence, message } = delivery;
         const { address: conversation, author: sender, postId: post } = message;
         const user = await this.#storedUserOf(sender);
@@ -179,7 +193,7 @@ export class Server {
   /** Decides whether the handler gets the message. */
   async #check(work: Work): Promise<Next> {
     const endpoint = this.#endpoint;
-    const delivery = await this.#reread(work);
+    const delivery = await this.#reader.reread(work);
     if (delivery === undefined) return "done";
     const { standing, message, acknowledge } = delivery;
     const { id, sender } = work;
@@ -191,9 +205,9 @@ export class Server {
     // An earlier run has replied, and ended before the acknowledgment.
     if ((await endpoint.findSent(message.address, message.hash)) !== undefined) return end(work, { acknowledge });
 
-    const { kind, from, device } = await judgePost(endpoint, message.address, message, { signal: this.#ending.signal });
+    const { kind, from, device } = await abortable(this.#judge.check(message.address, message), this.#ending.signal);
     work.from = from;
-    await this.#asker.take(message);
+    await this.#reader.share(message);
     if (kind !== "message" && !this.#options.alsoHandles?.(message)) return end(work, { acknowledge });
     if (device === "unaccepted")
       return this.#hold(work, `${sender} is held back until that device is accepted`, "hold-for-device");
@@ -212,18 +226,16 @@ export class Server {
     const { id, from } = work;
     return runExclusive(async (): Promise<Next> => {
       // While the message waited for its turn, it may have been acknowledged, or its sender blocked, retired or suspended.
-      const delivery = await this.#reread(work);
+      const delivery = await this.#reader.reread(work);
       if (delivery === undefined || delivery.standing === "blocked") return "check";
       const { standing, message, acknowledge } = delivery;
-      const stored = isUser(from)
-        ? await judgePost(endpoint, message.address, message, { maxAgeMs: Infinity })
-        : undefined;
+      const stored = isUser(from) ? await this.#judge.check(message.address, message, Infinity) : undefined;
       if (stored !== undefined && stored.device !== "ok") return "check";
 
       endpoint.log.debug("handler called", { conversation: message.address, post: work.post });
       const handle = (signal: AbortSignal) => this.#handler(message, { id, from, standing, signal });
       const reply = await withTimeout(endpoint.clock, "the handler", handle, timeoutMs, this.#ending.signal);
-      return end(work, { acknowledge, replier: new Replier(endpoint, message, reply) });
+      return end(work, { acknowledge, replier: new Replier(endpoint, this.#writer, message, reply) });
     });
   }
 
@@ -236,7 +248,7 @@ export class Server {
         onDropped: (error) => this.#emit(work, { kind: "reply-dropped", id, sender, error }),
       });
     } catch (thrown) {
-      if (failureReason(thrown) !== "away") throw thrown;
+      if (!isConversationFull(thrown)) throw thrown;
       this.#full.add(work.conversation);
       return this.#hold(
         work,
@@ -244,14 +256,8 @@ export class Server {
         "hold-for-device",
       );
     }
-    if (ending !== undefined) await ensureAcknowledged(ending);
+    if (ending !== undefined) await this.#reader.acknowledge(ending);
     return "done";
-  }
-
-  /** The delivery with its sender's present standing; `undefined` if it has been acknowledged. */
-  async #reread({ id, sequence }: Work): Promise<Delivery | undefined> {
-    const { done, value } = await this.#endpoint.inbox({ from: sequence }).next();
-    return done || value.id !== id ? undefined : value;
   }
 
   #hold(work: Work, reason: string, next: Next = "hold"): Next {
@@ -276,6 +282,9 @@ export class Server {
     }
   }
 }
+
+const isConversationFull = (thrown: unknown): boolean =>
+  hasCode(thrown, "certification-unavailable") && thrown.retryable;
 
 function end(work: Work, ending: NonNullable<Work["ending"]>): Next {
   work.ending = ending;

@@ -1,5 +1,5 @@
 /**
- * The public functions that list, accept and watch a user's devices. A user has one agent, a *device*, for each browser.
+ * A user has one agent, a *device*, for each browser. These public functions list, accept and watch her devices, and judge their posts.
  * `directory.ts` does the lookups, and `docs/login.md` is the guide.
  *
  * Every function throws {@link ConclaveError}, the signal's reason, or the errors of `Endpoint.values`.
@@ -7,9 +7,11 @@
 import { isAgent, userIdOf } from "../../rules/addresses.js";
 import type { Endpoint } from "../../endpoint/index.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
-import type { AgentAddress, UserAddress } from "../../rules/types.js";
-import type { Device } from "../../rules/users/device_list.js";
-import { Directory, userOfKey } from "./directory.js";
+import type { Address, AgentAddress, UserAddress } from "../../rules/types.js";
+import { type Device, LIST_AGE_MS_MAX } from "../../rules/users/device_list.js";
+import type { JudgedPost, Judgement } from "../../rules/users/judgement.js";
+import { partsOf } from "../parts.js";
+import { watchLists } from "./watch_lists.js";
 import { abortable } from "../../rules/util/abort.js";
 import { optionCheck } from "../../rules/util/options.js";
 
@@ -28,16 +30,13 @@ export interface LookupOptions extends CancelOptions {
   readonly maxAgeMs?: number;
 }
 
-const MAX_AGE_MS_DEFAULT = 60_000;
-
 /** @internal */
 export const checkCancel = optionCheck<CancelOptions>({ signal: true });
 const checkLookup = optionCheck<LookupOptions>({ maxAgeMs: true, signal: true });
 
-/** @internal */
-export function maxAgeOf(options: LookupOptions): number {
+function maxAgeOf(options: LookupOptions): number {
   checkLookup(options);
-  const { maxAgeMs = MAX_AGE_MS_DEFAULT, signal } = options;
+  const { maxAgeMs = LIST_AGE_MS_MAX, signal } = options;
   if (typeof maxAgeMs !== "number" || !(maxAgeMs >= 0))
     throw invalidOptions("`maxAgeMs` is not a number of at least 0");
   signal?.throwIfAborted();
@@ -75,7 +74,7 @@ export async function listDevices(
   const maxAgeMs = maxAgeOf(options);
   user ??= endpoint.user;
   checkUser(user);
-  return (await abortable(Directory.of(endpoint).devices(user, maxAgeMs), options.signal)).devices;
+  return (await abortable(partsOf(endpoint).directory.devices(user, maxAgeMs), options.signal)).devices;
 }
 
 /** Returns the devices that a post for a user goes to: the active and accepted ones, without this one. Their cards are verified. */
@@ -90,7 +89,7 @@ export async function recipientsOf(
   const agents = (await listDevices(endpoint, user, options))
     .filter(({ agent, state, isAccepted }) => state === "active" && isAccepted && agent !== endpoint.address)
     .map(({ agent }) => agent);
-  const directory = Directory.of(endpoint);
+  const { directory } = partsOf(endpoint);
   await abortable(Promise.all(agents.map((agent) => directory.requireDeviceOf(user, agent))), options.signal);
   return agents;
 }
@@ -103,8 +102,7 @@ export async function userOf(
 ): Promise<UserAddress | undefined> {
   checkCancel(options);
   checkAgent(agent);
-  if (agent === endpoint.address) return endpoint.user;
-  return abortable(Directory.of(endpoint).userOf(agent), options.signal);
+  return abortable(partsOf(endpoint).directory.userOf(agent), options.signal);
 }
 
 /** Describes one device. Returns `undefined` for any other agent. Before you act on a device's word, pass `maxAgeMs: 0`. */
@@ -114,18 +112,15 @@ export async function deviceOf(
   options: LookupOptions = {},
 ): Promise<Device | undefined> {
   const maxAgeMs = maxAgeOf(options);
-  const { signal } = options;
-  const user = await userOf(endpoint, agent, { signal });
-  if (user === undefined) return undefined;
-  const { devices } = await abortable(Directory.of(endpoint).devices(user, maxAgeMs, agent), signal);
-  return devices.find((device) => device.agent === agent);
+  checkAgent(agent);
+  return abortable(partsOf(endpoint).directory.deviceOf(agent, maxAgeMs), options.signal);
 }
 
 /** Lets a new device get posts, and its posts count, in an endpoint with `newDevices: "ask"`. The choice is stored. */
 export async function acceptDevice(endpoint: Endpoint, agent: AgentAddress): Promise<void> {
   const user = await userOf(endpoint, agent);
   if (user === undefined) throw new ConclaveError("unknown-agent", `${agent} is no device`);
-  await Directory.of(endpoint).accept(user, agent);
+  await partsOf(endpoint).directory.accept(user, agent);
   // An object has the device's held messages only while their conversation is loaded.
   if (endpoint.conversationCache)
     endpoint.readState(agent).catch(endpoint.log.onFailure("loading a conversation", { conversation: agent }));
@@ -135,26 +130,35 @@ export async function acceptDevice(endpoint: Endpoint, agent: AgentAddress): Pro
  * Calls `listener` when a user's stored devices may have changed, in any tab. It causes no lookup. Returns a function that stops it.
  */
 export function watchDevices(endpoint: Endpoint, listener: (user: UserAddress) => void): () => void {
-  const directory = Directory.of(endpoint);
-  // Each lookup writes its time. Reporting that would make a listener that looks the user up call itself for ever.
-  const reported = new Map<UserAddress, string>();
-  const watching = new AbortController();
-  const logFailure = endpoint.log.onFailure("reading the stored devices");
-  const review = async (user: UserAddress): Promise<void> => {
-    const devices = await directory.stored(user).then(JSON.stringify, logFailure);
-    if (watching.signal.aborted || devices === undefined || reported.get(user) === devices) return;
-    reported.set(user, devices);
-    listener(user);
-  };
-  const follow = async (): Promise<void> => {
-    for await (const event of endpoint.events({ signal: watching.signal })) {
-      const changed = event.kind === "value" ? userOfKey(event.key) : undefined;
-      // A listener that throws must not end the loop.
-      if (changed !== undefined) void review(changed);
-      if (event.kind === "missed")
-        for (const user of (await directory.users().catch(logFailure)) ?? []) void review(user);
-    }
-  };
-  void follow();
-  return () => watching.abort();
+  return watchLists(endpoint, partsOf(endpoint).directory, listener);
+}
+
+/**
+ * Tells what a post is, who it is from, and whether its device counts. `serve`, views and notifications do this
+ * for you. Call it yourself before you act on a post from `messages()`, `inbox()` or `history()`. `conversation` is the address that
+ * the endpoint reports.
+ *
+ * A post with a `position` that was once `ok` after a lookup stays so, as do its author's earlier posts. If the Registry does not
+ * answer, the result follows what is stored, and may change later.
+ *
+ * In a loop over `messages()`, acknowledge the posts of the kinds `approval` and `signal`, and do nothing else with them.
+ *
+ * @example
+ * ```ts
+ * const { kind, from, device } = await judgePost(endpoint, message.address, message);
+ * if (kind === "message" && device === "ok") console.log(from, contentText(message.content));
+ * ```
+ *
+ * @throws {@link client!ConclaveError ConclaveError} if the store fails, and with `maxAgeMs: 0` if the Registry does not answer. Or the
+ * signal's reason.
+ */
+export async function judgePost(
+  endpoint: Endpoint,
+  conversation: Address,
+  post: JudgedPost,
+  options: LookupOptions = {},
+): Promise<Judgement> {
+  const maxAgeMs = maxAgeOf(options);
+  checkAgent(post?.author);
+  return abortable(partsOf(endpoint).judge.check(conversation, post, maxAgeMs), options.signal);
 }

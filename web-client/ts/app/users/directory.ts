@@ -1,5 +1,6 @@
 /**
- * A persistent read-through cache of the Registry's device lists, and of each device's user. Start at `Directory.devices`.
+ * Every post's author must be checked, and the Registry cannot be asked each time. So this is a persistent read-through cache of its
+ * device lists, and of each device's user. Start at `Directory.devices`.
  *
  * The caller chooses the maximum age. Concurrent lookups share one request, and a stale list is served if the Registry fails. A
  * device's user is checked against its signed card before it is cached.
@@ -8,7 +9,7 @@ import type { Clock, Endpoint, UserAnswer, Values } from "../../endpoint/index.j
 import { idOf, isUserId, looksLikeDevice } from "../../rules/addresses.js";
 import type { Log } from "../../rules/log/log.js";
 import { principalOf, userKey } from "../../rules/users/principal.js";
-import { ConclaveError, hasCode, invalidOptions } from "../../rules/errors.js";
+import { ConclaveError, hasCode } from "../../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";
 import {
@@ -59,27 +60,26 @@ export class Directory {
   readonly #log: Log;
   readonly #clock: Clock;
   readonly #registry: Endpoint["userRegistry"];
-  readonly #closed = new AbortController();
+  readonly #closed: AbortSignal;
   /** The lookups in flight, by the user or device that they ask for. */
   readonly #inFlight = new Map<UserAddress | AgentAddress, Promise<DeviceList>>();
   /** The users who were erased during this opening, with their devices. */
   readonly #erased = new Map<UserAddress, readonly AgentAddress[]>();
   #failedAt = -Infinity;
 
-  constructor(endpoint: Endpoint) {
+  /**
+   * `closed` ends the lookups.
+   *
+   * @internal
+   */
+  constructor(endpoint: Endpoint, closed: AbortSignal) {
     this.#endpoint = endpoint;
-    // An open request can end only after a lookup.
+    // Work that the quota has admitted may need a lookup to end.
     this.#values = endpoint.exemptValues;
     this.#log = endpoint.log;
     this.#clock = endpoint.clock;
     this.#registry = endpoint.userRegistry;
-    void endpoint.closed.then(() => this.#closed.abort());
-  }
-
-  /** @throws {@link ConclaveError} `invalid-options` if plain JavaScript has passed something else. */
-  static of(endpoint: Endpoint): Directory {
-    if (typeof endpoint?.part !== "function") throw invalidOptions("the first argument is not an endpoint");
-    return endpoint.part(Directory);
+    this.#closed = closed;
   }
 
   /** Whether new devices wait for the app. */
@@ -123,6 +123,7 @@ export class Directory {
 
   /** Returns the user whose id matches an agent's signed card, or `undefined` if the agent is no device. */
   async userOf(agent: AgentAddress): Promise<UserAddress | undefined> {
+    if (agent === this.#endpoint.address) return this.#endpoint.user;
     if (!looksLikeDevice(agent)) return undefined;
     const stored = await this.#values.get<UserAddress>(userKey(agent));
     if (stored !== undefined) return stored;
@@ -135,6 +136,13 @@ export class Directory {
     const user: UserAddress = `user:${userId}`;
     await this.#store(user, devices, askedAt);
     return this.#isErased(user, [{ agent }]) ? user : this.#values.putIfAbsent(userKey(agent), user);
+  }
+
+  /** Describes one device, by a list that is younger than `maxAgeMs`. Returns `undefined` for any other agent. */
+  async deviceOf(agent: AgentAddress, maxAgeMs: number): Promise<Device | undefined> {
+    const user = await this.userOf(agent);
+    if (user === undefined) return undefined;
+    return (await this.devices(user, maxAgeMs, agent)).devices.find((device) => device.agent === agent);
   }
 
   /** Whether an agent's signed card names this user. */
@@ -249,9 +257,7 @@ export class Directory {
 
   async #ask(by: UserAddress | AgentAddress) {
     try {
-      return await this.#clock.withDeadline(LOOKUP_LIMIT, this.#closed.signal, (signal) =>
-        this.#registry.lookUp(by, signal),
-      );
+      return await this.#clock.withDeadline(LOOKUP_LIMIT, this.#closed, (signal) => this.#registry.lookUp(by, signal));
     } catch (thrown) {
       this.#failedAt = this.#clock.now();
       throw thrown;

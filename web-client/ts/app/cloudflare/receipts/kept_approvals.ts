@@ -17,12 +17,12 @@ import { hasReceipt, isHandedOver, stageOf } from "../../../rules/receipts/stage
 import type { AgentAddress } from "../../../rules/types.js";
 import { KeyedQueue } from "../../../rules/util/keyed_queue.js";
 import { sortable } from "../../../rules/util/time.js";
+import { approvalPartsOf } from "../../approvals/parts.js";
 import type { ReceiptKeeper, Listing } from "../../approvals/receipt_keeper.js";
 import type { Filter } from "../../approvals/filter.js";
-import { findAs } from "../../approvals/request.js";
+import { findAs } from "../../approvals/owned_requests.js";
 import { type AskedApproval, resultOf, termsOf } from "../../approvals/result.js";
 import { addresseesOf } from "../../approvals/sending.js";
-import { SentRequests } from "../../approvals/sent_requests.js";
 import { conflict, parseKey } from "../../approvals/subject.js";
 import { requireOwner } from "../../approvals/terms.js";
 import { receiptFile, undatedReceipt, withDate } from "../../receipt/statements.js";
@@ -84,7 +84,7 @@ export class KeptApprovals implements ReceiptKeeper {
     agent: AgentAddress | undefined,
   ): Promise<AskedApproval | undefined> {
     if (hasReceipt(row.stage) || row.asker !== agent || !isOwned(row, owners)) return this.#viewOf(owners, row, agent);
-    const open = await this.#host.use((endpoint) => findAs(endpoint, owners, row.key));
+    const open = await this.#host.use((endpoint) => findAs(approvalPartsOf(endpoint), owners, row.key));
     // If it has been handed over meanwhile, the values no longer have its addressees.
     const latest = this.#store.find(row.key);
     return latest !== undefined && hasReceipt(latest.stage) ? this.#viewOf(owners, latest, agent) : open;
@@ -147,7 +147,7 @@ export class KeptApprovals implements ReceiptKeeper {
   /** Writes the receipt of an approval that has ended, and lets the Registry date it. Safe to repeat. */
   async keepReceipt(endpoint: Endpoint, asked: Asked): Promise<Row> {
     // A failed write or an erasure may have removed the row just as the values got the request.
-    if (await endpoint.part(SentRequests).has(idsOf(asked).key)) this.#ensureRow(asked);
+    if (await approvalPartsOf(endpoint).sentRequests.has(idsOf(asked).key)) this.#ensureRow(asked);
     await this.writeReceipt(endpoint, asked);
     await this.date(endpoint, idsOf(asked).key);
     return this.#rowOf(asked);
@@ -187,12 +187,12 @@ export class KeptApprovals implements ReceiptKeeper {
     const addressees = await addresseesIn(endpoint, asked);
     const row = this.#rowOf(asked);
     if (row.stage === "ended") this.#store.put({ ...handedOver(row), addressees });
-    if (asked.pass === undefined) await endpoint.part(SentRequests).remove(asked);
+    if (asked.pass === undefined) await approvalPartsOf(endpoint).sentRequests.remove(asked);
   }
 
   /** Takes over the approvals of an earlier release, which has kept them all in the values. After a crash it goes on. */
   async adoptAll(endpoint: Endpoint): Promise<void> {
-    const sentRequests = endpoint.part(SentRequests);
+    const sentRequests = approvalPartsOf(endpoint).sentRequests;
     for await (const asked of sentRequests.all()) {
       const { key } = idsOf(asked);
       this.#ensureRow(asked);
@@ -217,5 +217,8 @@ export class KeptApprovals implements ReceiptKeeper {
 const isOwned = (row: Row, owners: readonly Owner[]): boolean => owners.some((owner) => belongsTo(row, owner));
 
 async function addresseesIn(endpoint: Endpoint, asked: Asked): Promise<AddresseeState[]> {
-  return addresseesOf(endpoint, { asked, recipients: await endpoint.part(SentRequests).recipientsOf(asked) });
+  return addresseesOf(approvalPartsOf(endpoint), {
+    asked,
+    recipients: await approvalPartsOf(endpoint).sentRequests.recipientsOf(asked),
+  });
 }

@@ -11,17 +11,10 @@ const FRESH_MS = 200;
 const LOOKUP_LIMIT = { ms: 10_000, late: () => new Error("no answer in time") };
 
 export class ListingCheck {
-  readonly #endpoint: Endpoint;
   #listedAt = -Infinity;
 
-  /** Use `endpoint.part(ListingCheck)`. */
-  constructor(endpoint: Endpoint) {
-    this.#endpoint = endpoint;
-  }
-
   /** @throws `unknown-agent`, or the errors of a lookup. */
-  async require(): Promise<void> {
-    const { address, clock, userRegistry } = this.#endpoint;
+  async require({ address, clock, userRegistry }: Endpoint): Promise<void> {
     const now = clock.monotonic();
     if (now < this.#listedAt + FRESH_MS) return;
     if (!(await clock.withDeadline(LOOKUP_LIMIT, undefined, (signal) => userRegistry.hasOwnCard(signal))))

@@ -6,8 +6,8 @@ import type { Erasure } from "../../../rules/http/body.js";
 import { type Entry, type VerifiedEntry, verifyEntry } from "../../../rules/receipts/entry.js";
 import { hasReceipt, provesLoss, type Restored, restoring, stageOf } from "../../../rules/receipts/stage.js";
 import type { AgentAddress, UserAddress } from "../../../rules/types.js";
+import { approvalPartsOf } from "../../approvals/parts.js";
 import { forgetUser, withdrawAllOf } from "../../approvals/erasure.js";
-import { SentRequests } from "../../approvals/sent_requests.js";
 import { entryTrustOf } from "../../receipt/statements.js";
 import { StoredLineage } from "../lineage.js";
 import { ReplyBudget } from "../reply_budget.js";
@@ -109,9 +109,9 @@ export class OperatorCalls {
   erase({ user, devices, receipts: withReceipts }: Erasure): Promise<Erased> {
     return this.#host.use(async (endpoint) => {
       const nothing = { isDone: false, withdrawn: 0, conversations: 0, receipts: 0, kept: [] };
-      const withdrawn = await withdrawAllOf(endpoint, user);
+      const withdrawn = await withdrawAllOf(approvalPartsOf(endpoint), user);
       if (withdrawn > 0) return { ...nothing, withdrawn };
-      const { conversations, isDone } = await forgetUser(endpoint, user, devices);
+      const { conversations, isDone } = await forgetUser(approvalPartsOf(endpoint), user, devices);
       if (!isDone) return { ...nothing, conversations };
       new ReplyBudget(this.#storage, endpoint.address).forget(user);
       // A former agent's store never opens again, so it can only go as a whole. A mistyped id must not cost it.
@@ -133,7 +133,7 @@ export class OperatorCalls {
     for (const { key, to } of this.#store.scan({ of: { to: user } })) {
       if (to.length > 1) kept.push(key);
       // Only a request that the app has made during this call is still in the values.
-      if (to.length > 1 || !withReceipts || (await endpoint.part(SentRequests).has(key))) continue;
+      if (to.length > 1 || !withReceipts || (await approvalPartsOf(endpoint).sentRequests.has(key))) continue;
       this.#store.erase(await hashOfKey(key), key);
       if ((receipts += 1) === ERASED_AT_ONCE) break;
     }

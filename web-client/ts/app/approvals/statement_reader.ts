@@ -1,8 +1,8 @@
 /**
- * Delivers the posts of approvals to a consumer, at least once. Each statement has its own signature, so a post is delivered as soon
- * as it can be read, even before it is certified.
+ * A request, a decision or an outcome must reach its consumer, whoever else reads the inbox. This class delivers them at least once.
+ * Each has its own signature, so it is delivered as soon as it can be read, even before its post is certified.
  *
- * New posts come from the endpoint's events and inbox. Other code may have acknowledged a post before this reader started, so
+ * New posts come from the endpoint's events, and from a cursor of the client's `PostReader`. Other code may have acknowledged a post before this reader started, so
  * `catchUp` also scans each history from a stored cursor. A Durable Object has no such other code, and skips the scan.
  */
 import type { Endpoint } from "../../endpoint/index.js";
@@ -10,7 +10,7 @@ import { type ContentReading, readContent } from "../../rules/content/read.js";
 import type { Address, AgentAddress, Post } from "../../rules/types.js";
 import { isAgent } from "../../rules/addresses.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
-import { ensureAcknowledged } from "../posts/acknowledge.js";
+import type { PostReader } from "../posts/reader.js";
 
 /** How many uncertified posts a reader remembers. An author can replace its notice without end, and none of those is ever certified. */
 const TAKEN_MAX = 4_096;
@@ -28,7 +28,7 @@ export const idsOfPost = ({ author, postId }: Post) => ({ conversation: author, 
 export interface PostConsumer {
   /** The key prefix of this consumer's history cursors. */
   readonly cursors: string;
-  /** Whether to scan a history that has no cursor yet. Otherwise {@link PostReader.include} must create one. */
+  /** Whether to scan a history that has no cursor yet. Otherwise {@link StatementReader.include} must create one. */
   readonly readsNewHistories: boolean;
   includes(author: AgentAddress): boolean;
   wants(reading: ContentReading): boolean;
@@ -42,15 +42,17 @@ export interface PostConsumer {
 const isStatement = (post: Post & { readonly address: Address }): boolean =>
   post.author === post.address && readContent(post.content).approval !== undefined;
 
-export class PostReader {
+export class StatementReader {
   readonly #endpoint: Endpoint;
+  readonly #reader: PostReader;
   readonly #consumer: PostConsumer;
   /** Deduplicates uncertified posts by hash, because a post causes an event at every stage. */
   readonly #taken = new Map<string, Promise<void>>();
   readonly #catchingUp = new CoalescingTask(() => this.#readStore());
 
-  constructor(endpoint: Endpoint, consumer: PostConsumer) {
+  constructor(endpoint: Endpoint, reader: PostReader, consumer: PostConsumer) {
     this.#endpoint = endpoint;
+    this.#reader = reader;
     this.#consumer = consumer;
   }
 
@@ -100,8 +102,8 @@ export class PostReader {
   /** Acknowledges the consumer's posts once they are taken, until `signal` aborts. Otherwise they would stay in the inbox for ever. */
   async acknowledge(signal: AbortSignal): Promise<void> {
     if (this.#endpoint.state.connection.isReadOnly) return;
-    for await (const { message, acknowledge } of this.#endpoint.inbox({ follow: true, signal })) {
-      if (await this.tryTake(message, true)) await ensureAcknowledged({ acknowledge });
+    for await (const { message, acknowledge } of this.#reader.cursor().read({ follow: true, signal })) {
+      if (await this.tryTake(message, true)) await this.#reader.acknowledge({ acknowledge });
     }
   }
 
@@ -127,7 +129,7 @@ export class PostReader {
   /** Without `authors`, it reads every message. */
   async #readInbox(authors: readonly AgentAddress[] = []): Promise<boolean> {
     let isDone = true;
-    for await (const { message } of this.#endpoint.inbox({ authors }))
+    for await (const { message } of this.#reader.cursor().read({ authors }))
       if (!(await this.#takeStatement(message, true))) isDone = false;
     return isDone;
   }

@@ -1,0 +1,116 @@
+/**
+ * A page asks for the same view again and again, and must neither read the store each time nor keep every view for ever. So this is
+ * an LRU cache of one endpoint's views and lists. It also passes the endpoint's events to the caches that they share.
+ */
+import { addressesOf } from "../../rules/conversations/address.js";
+import { omitsDevice } from "../../rules/conversations/membership.js";
+import type { ConversationSummary } from "../../rules/conversations/types.js";
+import type { EndpointEvent } from "../../rules/events.js";
+import type { Address } from "../../rules/types.js";
+import { KeyedQueue } from "../../rules/util/keyed_queue.js";
+import { type Live, LiveValue } from "../live/live.js";
+import { type Affected, ALL, only } from "./changes.js";
+import { Lines } from "./lines.js";
+import type { Services } from "./services.js";
+import { View } from "./view.js";
+
+/** How many views without a subscriber keep their rows in memory. */
+const IDLE_VIEWS_MAX = 32;
+const LISTS_MAX = 8;
+/** How many lines the first snapshot of a long list has. */
+const FIRST_LINES = 25;
+
+type Summaries = readonly ConversationSummary[] | undefined;
+
+/** The conversations whose state in `Endpoint.state` an event changes. */
+function affectedBy(event: EndpointEvent): Affected | undefined {
+  switch (event.kind) {
+    case "post":
+    case "quota":
+    case "recovery":
+    case "stall":
+      return only(event.address);
+    case "connection":
+      return event.isRetired && ALL;
+    case "missed":
+      return ALL;
+    default:
+      return undefined;
+  }
+}
+
+export class Views {
+  readonly #services: Services;
+  readonly #lines: Lines;
+  /** By their limits, the least recently used first. */
+  readonly #lists = new Map<number, Live<Summaries>>();
+  /** The least recently used first. */
+  readonly #views = new Map<Address, View>();
+
+  constructor(parts: Omit<Services, "unsent">) {
+    this.#services = { ...parts, unsent: new KeyedQueue() };
+    this.#lines = new Lines(this.#services);
+  }
+
+  /** Follows the endpoint's events until it ends. */
+  start(): void {
+    // Before any list's watcher, so that a list never reads a line that is out of date.
+    this.#services.changes.watch((affected) => this.#lines.invalidate(affected));
+    void this.#follow();
+  }
+
+  list(limit: number): Live<Summaries> {
+    const list = this.#lists.get(limit) ?? this.#createList(limit);
+    this.#lists.delete(limit);
+    for (const unused of [...this.#lists.keys()].slice(0, -LISTS_MAX)) this.#lists.delete(unused);
+    this.#lists.set(limit, list);
+    return list;
+  }
+
+  view(written: Address): View {
+    const { endpoint } = this.#services;
+    const { address } = addressesOf(written, endpoint.address);
+    // A group that omits this device may be refused, so it shares no view with the group that names it.
+    const key = omitsDevice(written, endpoint) ? written : address;
+    const view = this.#views.get(key) ?? new View(this.#services, key);
+    this.#views.delete(key);
+    const idle = [...this.#views].filter(([, { isWatched }]) => !isWatched);
+    for (const [unused] of idle.slice(0, -IDLE_VIEWS_MAX)) this.#views.delete(unused);
+    this.#views.set(key, view);
+    view.reopen();
+    return view;
+  }
+
+  async #follow(): Promise<void> {
+    const { endpoint, catalog, people, unread, changes } = this.#services;
+    for await (const event of endpoint.events()) {
+      catalog.take(event);
+      people.take(event);
+      unread.take(event);
+      const affected = affectedBy(event);
+      if (affected !== undefined) changes.report(affected);
+    }
+  }
+
+  #createList(limit: number): Live<Summaries> {
+    const { endpoint, changes, catalog } = this.#services;
+    const read = async (): Promise<Summaries> => {
+      const summaries: ConversationSummary[] = [];
+      for await (const summary of this.#lines.read()) {
+        if (summaries.push(summary) >= limit) break;
+        if (summaries.length === FIRST_LINES && list.get() === undefined) list.set([...summaries]);
+      }
+      return summaries;
+    };
+    // It begins with the last list's snapshot, so a page that asks for more lines does not flash.
+    const initial = [...this.#lists.values()].at(-1)?.get()?.slice(0, limit);
+    const list: LiveValue<Summaries> = new LiveValue<Summaries>(
+      endpoint.log,
+      initial,
+      read,
+      (refresh) => changes.watch(refresh),
+      () => catalog.refresh(),
+    );
+    return list;
+  }
+}

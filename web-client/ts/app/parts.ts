@@ -1,0 +1,65 @@
+/**
+ * What runs for an endpoint must not depend on which function an app calls first. So one function, `startParts`, builds all parts
+ * above the `Endpoint`, passes each what it needs, and starts them. Only public functions call `partsOf`.
+ */
+import type { Endpoint } from "../endpoint/index.js";
+import { invalidOptions } from "../rules/errors.js";
+import { Catalog } from "./conversations/catalog.js";
+import { Changes } from "./conversations/changes.js";
+import { People } from "./conversations/people.js";
+import { Unread } from "./conversations/unread.js";
+import { Views } from "./conversations/views.js";
+import { PostReader } from "./posts/reader.js";
+import { PostWriter } from "./posts/writer.js";
+import { SignOut } from "./retirement/sign_out.js";
+import { Directory } from "./users/directory.js";
+import { Judge } from "./users/judge.js";
+
+/** The parts of one endpoint. */
+export interface ClientParts {
+  readonly endpoint: Endpoint;
+  readonly directory: Directory;
+  /** @internal */
+  readonly judge: Judge;
+  readonly reader: PostReader;
+  readonly writer: PostWriter;
+  readonly signOut: SignOut;
+  /** @internal */
+  readonly views: Views;
+}
+
+const started = /* @__PURE__ */ new WeakMap<Endpoint, ClientParts>();
+
+/**
+ * Returns an endpoint's parts. The first call starts them, and they stop when the endpoint ends.
+ *
+ * @throws {@link client!ConclaveError ConclaveError} `invalid-options` if plain JavaScript has passed something else.
+ */
+export function partsOf(endpoint: Endpoint): ClientParts {
+  if (endpoint?.pendingSends === undefined) throw invalidOptions("the first argument is not an endpoint");
+  const parts = started.get(endpoint) ?? startParts(endpoint);
+  started.set(endpoint, parts);
+  return parts;
+}
+
+/** No part reads the store or the network until it is used, so an agent pays nothing for the views that it never opens. */
+function startParts(endpoint: Endpoint): ClientParts {
+  const closing = new AbortController();
+  const closed = closing.signal;
+  const reader = new PostReader(endpoint);
+  const writer = new PostWriter(endpoint);
+  const directory = new Directory(endpoint, closed);
+  const judge = new Judge(endpoint, directory);
+  const signOut = new SignOut(endpoint, directory);
+
+  const changes = new Changes();
+  const catalog = new Catalog(endpoint, changes);
+  const people = new People(endpoint, directory, judge, changes);
+  const unread = new Unread(endpoint, reader, changes);
+  const views = new Views({ endpoint, directory, writer, changes, catalog, people, unread, closed });
+
+  void endpoint.closed.then(() => closing.abort());
+  people.start();
+  views.start();
+  return { endpoint, directory, judge, reader, writer, signOut, views };
+}

@@ -1,0 +1,48 @@
+/**
+ * A sign-out or `Endpoint.settled` must not overlook a sender. So views, replies and packages on top all write their posts through
+ * this class, into the engine's durable outbox. The engine does the rest: it sends, retries and resumes after a crash.
+ */
+import type { Endpoint, KeyedPost } from "../../endpoint/index.js";
+import { hasCode } from "../../rules/errors.js";
+import type { Address, Content, SentPost } from "../../rules/types.js";
+
+/** Stores posts in the engine's outbox. No method waits for the other members. */
+export class PostWriter {
+  readonly #endpoint: Endpoint;
+
+  /** @internal */
+  constructor(endpoint: Endpoint) {
+    this.#endpoint = endpoint;
+  }
+
+  /** Stores a post. It takes no signal, because a post that is stored after its call has rejected would be sent twice. */
+  write(to: Address, content: Content): Promise<SentPost> {
+    return this.track(this.#endpoint.send(to, content, { until: "stored" }));
+  }
+
+  /**
+   * Stores a post under `key`, and returns the id of the post that the key has then. The first writer wins: two tabs that make the
+   * same post write different times into it, which `Endpoint.sendOnce` would refuse as a conflict.
+   */
+  async writeOnce(
+    to: Address,
+    key: string,
+    content: Content,
+    signal?: AbortSignal,
+  ): Promise<Pick<KeyedPost, "postId">> {
+    try {
+      return await this.track(
+        this.#endpoint.sendOnce(to, key, content, { until: "stored", ...(signal && { signal }) }),
+      );
+    } catch (thrown) {
+      const earlier = hasCode(thrown, "idempotency-conflict") ? await this.#endpoint.findSent(to, key) : undefined;
+      if (earlier === undefined) throw thrown;
+      return earlier;
+    }
+  }
+
+  /** Makes `settled`, `close` and a sign-out also wait for the work that leads up to a write. Returns `work`. */
+  track<T>(work: Promise<T>): Promise<T> {
+    return this.#endpoint.pendingSends.track(work);
+  }
+}

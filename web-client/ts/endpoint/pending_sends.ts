@@ -1,0 +1,22 @@
+/**
+ * The engine's outbox knows a post only once it is stored. Before that, a sender may still be signing it or looking up a device. So
+ * each sender lists such work here, and `settled`, `close` and a sign-out wait for it first.
+ */
+import { settlementOf } from "../rules/util/settlement.js";
+
+/** @internal */
+export class PendingSends {
+  readonly #running = new Set<Promise<unknown>>();
+
+  /** Returns `work`. Its caller handles a failure. */
+  track<T>(work: Promise<T>): Promise<T> {
+    const running: Promise<unknown> = settlementOf(work).then(() => this.#running.delete(running));
+    this.#running.add(running);
+    return work;
+  }
+
+  /** Resolves when no work is left, also none that has begun meanwhile. Never rejects. */
+  async drained(): Promise<void> {
+    while (this.#running.size > 0) await Promise.all(this.#running);
+  }
+}
