@@ -1,4 +1,7 @@
-/** Tells the addresses of users and agents apart. */
+/**
+ * An address is a text, and its prefix decides whether it names a user or an agent. These functions tell them apart, so that no other code
+ * parses one.
+ */
 import type { AgentAddress, UserAddress } from "./types.js";
 
 /** The longest user id, in bytes of UTF-8. */

@@ -1,4 +1,7 @@
-/** What an open endpoint reports: changes of its status, and writes to its store. */
+/**
+ * A page must follow its endpoint without polling. These are the events that an open endpoint reports: changes of its status, and writes to
+ * its store.
+ */
 import type { ErrorCode } from "./errors.js";
 import type { Address, AgentAddress, ConversationState, Post } from "./types.js";
 

@@ -1,6 +1,6 @@
 /**
- * The rules of a browser's push subscription. The browser keeps one for each service worker, and the agent's store has the address
- * that the deployment pushes to. The store decides, and the browser's subscription follows it.
+ * A browser keeps one push subscription for each service worker, and the agent's store has the address that the deployment pushes to. The
+ * two can drift apart. The store decides, and this rule says how the browser's subscription follows it.
  */
 
 /** A service worker sends this message to a page, with a port. The page answers if it has an agent open that gets pushes. */

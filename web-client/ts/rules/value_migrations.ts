@@ -1,5 +1,6 @@
 /**
- * The versions of the values that this package keeps in `Endpoint.values` (decision 0016). Does no I/O.
+ * A new release must read the values that an older one has stored in `Endpoint.values`. These are the migrations, also for the values of
+ * `@conclave/approvals`, because a store has one version. Does no I/O.
  *
  * Append a migration when an older release's values would be misread, or an older release would misread the new ones. A migration
  * spells out its keys and types, because those of the other rules change with later versions.

@@ -1,5 +1,6 @@
 /**
- * The view model of one received request: the public type `Approval`, which an approver's page renders.
+ * A page must show a request exactly as it was signed, and its words are another agent's. This is the view model of one received request:
+ * the public type `Approval`, which an approver's page renders.
  *
  * `shownOf` derives its fields from the stored record, and makes hidden characters visible. `functionsOf` builds its methods, which
  * validate their options and then call back into `list.ts`.

@@ -1,4 +1,7 @@
-/** The public function `approvals`, with which an approver lists received requests. */
+/**
+ * A person who approves needs to see what she is asked. The public function `approvals` checks its options, and returns the list of her
+ * requests.
+ */
 import type { Endpoint } from "../../endpoint/index.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";

@@ -1,6 +1,6 @@
 /**
- * The background controller of an *asker*, an agent that requests approvals. It decides when a `Reconciler` runs for an approval.
- * Start at `#watch`.
+ * An approval can stay open for days, and must go on while no call of the app waits for it. This is the background controller of an
+ * *asker*, an agent that requests approvals. It decides when a `Reconciler` runs for an approval. Start at `#watch`.
  *
  * Such a run, or *pass*, has one of these triggers. Nothing is polled.
  *

@@ -1,5 +1,6 @@
 /**
- * Makes an asker read the conversations of a request before it signs the outcome.
+ * An asker that was away must not sign an outcome while a decision lies unread. This file makes an asker read the conversations of a
+ * request before it signs the outcome.
  *
  * `catchUp` comes before an approval. Any conversation could have a rejection, which overrides every approval, so it fails unless it
  * has read them all. `tryToRead` comes before every other outcome, and gives up after a while.

@@ -1,4 +1,7 @@
-/** Parses the options of `listApprovals`, and tests an approval against them. */
+/**
+ * The endpoint's values and the receipt store both list approvals, and must select the same ones. So both use this filter, made from the
+ * options of `listApprovals`.
+ */
 import { STATUSES } from "../../rules/approvals/asked.js";
 import type { Party } from "../../rules/content/statement.js";
 import { invalidOptions } from "../../rules/errors.js";

@@ -1,6 +1,6 @@
 /**
- * Remembers which askers a page has named in `formerly`. A service worker does not know the page's options, and a former asker's key
- * may be stolen.
+ * An asker that has got a successor may have lost its key to a thief, so its posts must no longer count. A page names such askers in
+ * `formerly`. A service worker does not know the page's options, so this file stores the names.
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import type { AgentAddress } from "../../rules/types.js";

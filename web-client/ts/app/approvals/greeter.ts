@@ -1,4 +1,7 @@
-/** Posts `hello` to a device's askers when `needsHello` says so. An asker then looks the user up, and sends the open requests. */
+/**
+ * An asker that sleeps does not notice that a user has a new device. So the device posts `hello` to it, when `needsHello` says so. The
+ * asker then looks the user up, and sends the open requests.
+ */
 import type { Endpoint } from "../../endpoint/index.js";
 import { helloContent } from "../../rules/approvals/format.js";
 import { needsHello, nextLook } from "../../rules/approvals/hello.js";

@@ -1,7 +1,8 @@
 /**
- * Copies a user's ended approvals from the app's history route into this device's store, one page at a time. Start at `#readPage`.
+ * A new device has none of its user's ended approvals. This file copies them from the app's history route into the device's store, one page
+ * at a time. Start at `#readPage`.
  *
- * The route is not trusted. Each entry is verified, and no answer removes anything from the store. Decision 0068 gives the reasons.
+ * The route is not trusted. Each entry is verified, and no answer removes anything from the store.
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import { cursorAt, type HistoryPage, PAGE_BYTES_MAX, parseHistoryPage } from "../../rules/approvals/history_page.js";

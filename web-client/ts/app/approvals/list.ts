@@ -1,5 +1,6 @@
 /**
- * The observable list of received approval requests, behind `approvals` and `useApprovals`. Start at `#read`.
+ * A page needs the received requests as one list that is always current. This class is that list, behind `approvals` and `useApprovals`.
+ * Start at `#read`.
  *
  * A `RequestReceiver` writes incoming requests to the store, and a `History` the ended ones. After each change, this class builds a new
  * snapshot from the store, and rereads only the changed records.

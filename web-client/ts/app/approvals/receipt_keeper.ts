@@ -1,4 +1,7 @@
-/** The interface by which an asker keeps its ended approvals outside its values. Only an `AgentObject` has one (decision 0080). */
+/**
+ * An agent's store can be lost or full, and its receipts must outlive it. So an asker in a Durable Object keeps its ended approvals in a
+ * second store, behind this interface.
+ */
 import type { Asked, Owner } from "../../rules/approvals/asked.js";
 import type { Filter } from "./filter.js";
 import type { AskedApproval, ResultSource } from "./result.js";

@@ -1,5 +1,6 @@
 /**
- * The repository of the approval requests that this device has received. It verifies and stores requests and their outcomes.
+ * A device must list and decide requests offline, and an asker can replace a post that is not certified. So this repository verifies each
+ * request and outcome, and stores its own copy.
  *
  * It also signs the device's decisions, and sends them through a transactional outbox: `decide` stores a decision before its post,
  * and `postAll` sends those that a crash has left without one.

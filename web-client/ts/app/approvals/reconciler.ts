@@ -1,5 +1,6 @@
 /**
- * The reconciliation loop for one sent approval request. Start at `Reconciler.run`.
+ * An asker can crash between any two steps of an approval. So no code runs the steps in a row: a reconciliation loop compares the stored
+ * state with the goal. Start at `Reconciler.run`.
  *
  * It reads the stored state, asks the `Planner` which step is missing, executes it, and repeats until none is left. A step may
  * give the request to the outbox, check a signer, or sign the outcome. One such run is a *pass*. Every step is idempotent, so a

@@ -1,5 +1,6 @@
 /**
- * Receives approval requests on an approver's device, and passes them and their outcomes to `ReceivedRequests`. Start at `watch`.
+ * Requests arrive while a page is open, and while it is closed. This class finds both kinds on an approver's device, and passes them and
+ * their outcomes to `ReceivedRequests`. Start at `watch`.
  *
  * If the app names its askers in `from`, this class also accepts their invitations, and lets a `Greeter` announce the device to them.
  */

@@ -1,4 +1,7 @@
-/** The public types that describe a sent approval request and its result, and the functions that map stored records to them. */
+/**
+ * An app should not depend on the stored records of its requests. These are the public types of a sent request and its result, and the
+ * functions that make them from the records.
+ */
 import type { DownloadOptions } from "../../endpoint/index.js";
 import type { AddresseeState } from "../../rules/approvals/addressee.js";
 import { type Asked, decisionIn, type Ending } from "../../rules/approvals/asked.js";

@@ -1,4 +1,7 @@
-/** What an approval gives to the outbox, the posts that become of it, and how far they have come. */
+/**
+ * The outbox knows users and devices, and nothing of an approval's contents. This file joins the two: it gives the outbox an approval's
+ * entries, makes their posts, and reports how far they have come.
+ */
 import type { Endpoint } from "../../endpoint/index.js";
 import { isUser } from "../../rules/addresses.js";
 import { type AddresseeState, addresseeState, type Progress } from "../../rules/approvals/addressee.js";

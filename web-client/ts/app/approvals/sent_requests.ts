@@ -1,6 +1,7 @@
 /**
- * The repository of the approval requests that this endpoint has sent. It has two tables: one `Asked` for each request, and one
- * `Recipient` for each device that a request goes to. `rules/approvals/asked.ts` defines both records and their indexes.
+ * A request must survive a restart of its asker. This is the repository of the approval requests that this endpoint has sent. It has two
+ * tables: one `Asked` for each request, and one `Recipient` for each device that a request goes to. `rules/approvals/asked.ts` defines both
+ * records and their indexes.
  *
  * It also enforces the limits for each causer and addressee when a request is created, and notifies listeners of changes. With a
  * `ReceiptKeeper`, an approval that has left the tables is read from there.

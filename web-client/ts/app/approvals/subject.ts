@@ -1,8 +1,7 @@
 /**
- * The payload of an approval request: its text, JSON input and files.
- *
- * `Subject` validates the payload and uploads its files. When a caller repeats an idempotency key, `requireSame` checks that the
- * payload is the same as the first time.
+ * What a person approves must be fixed before it is signed, and the same at every repeat of the call. `Subject` validates a request's text,
+ * JSON input and files, and uploads the files. When a caller repeats an idempotency key, `requireSame` checks that they are the same as the
+ * first time.
  */
 import { partOf } from "../../rules/approvals/format.js";
 import { CONTENT_BYTES_MAX, encodeContent } from "../../rules/content/encode.js";

@@ -1,6 +1,7 @@
 /**
- * Validates the arguments of `requestApproval`. `Terms` holds the valid ones, and either signs them as a new request, or compares
- * them with the request that is already stored under the same idempotency key.
+ * A signed request cannot be corrected, so a mistake must be found first. This file validates the arguments of `requestApproval`. `Terms`
+ * holds the valid ones, and either signs them as a new request, or compares them with the request that is already stored under the same
+ * idempotency key.
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import { type Asked, belongsTo, causerOf, newAsked, type Owner } from "../../rules/approvals/asked.js";

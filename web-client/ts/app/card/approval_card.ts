@@ -1,4 +1,7 @@
-/** `<ApprovalCard>`: holds a card's state, and arranges its parts. Decision 0077 has the rules that it keeps. */
+/**
+ * An approval proves something only if the person saw what she signed, and each app would get that wrong in its own way. So
+ * `<ApprovalCard>` shows a request for the app. This file holds a card's state, and arranges its parts.
+ */
 import { createElement as h, type ReactNode, useCallback, useId, useMemo, useRef, useState } from "react";
 import { EditDraft } from "../../rules/approvals/edit_draft.js";
 import { isSlowToDraw } from "../../rules/content/shown_value.js";

@@ -1,4 +1,7 @@
-/** The card's buttons, with the progress and the failure of their work. */
+/**
+ * A click starts work that takes time and can fail, and the person must see both. These are the card's buttons, with their progress and
+ * their errors.
+ */
 import { Fragment, createElement as h, type ReactNode, useState } from "react";
 import { safeFileName } from "../../rules/content/file_name.js";
 import type { CardWords } from "./words.js";

@@ -1,4 +1,7 @@
-/** The foot of a card: the buttons that decide, and then the progress of that decision. */
+/**
+ * After a click, a person needs to know whether her decision has arrived. So the foot of a card has the buttons that decide, and then the
+ * progress of that decision.
+ */
 import { Fragment, createElement as h, type ReactNode, useEffect, useLayoutEffect, useState } from "react";
 import { STEADY_MS } from "../../rules/approvals/click_guard.js";
 import type { EditDraft } from "../../rules/approvals/edit_draft.js";

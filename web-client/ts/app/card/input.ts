@@ -1,4 +1,7 @@
-/** Draws a request's input, the old and the new value of each change, and the controls that make changes. */
+/**
+ * A person who edits a request must see what she changes. This file draws a request's input, the old and the new value of each change, and
+ * the controls that make changes.
+ */
 import { createElement as h, type ReactNode, useId } from "react";
 import type { DraftField, EditDraft } from "../../rules/approvals/edit_draft.js";
 import type { Edit } from "../../rules/content/statement.js";

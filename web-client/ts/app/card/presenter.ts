@@ -1,4 +1,7 @@
-/** Draws the small parts of a card in the app's language: values, names, times and sizes. */
+/**
+ * All parts of a card must write a value, a name, a time or a size in the same way, and in the app's language. This file does that for
+ * them.
+ */
 import { createElement as h, type ReactNode } from "react";
 import type { Party } from "../../rules/content/statement.js";
 import { ValueView } from "../value_view/value_view.js";

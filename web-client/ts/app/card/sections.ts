@@ -1,4 +1,4 @@
-/** The parts of a card that have no state. Each draws its texts from `request.signed`. */
+/** The card must show what was signed, and nothing else. So each of these parts has no state, and draws its texts from `request.signed`. */
 import { createElement as h, type ReactNode } from "react";
 import { isObject } from "../../rules/content/schema.js";
 import type { Edit } from "../../rules/content/statement.js";

@@ -1,4 +1,7 @@
-/** The styles of `<ApprovalCard>`, on top of those of a value. Light and dark follow the page's `color-scheme`. */
+/**
+ * The card must be readable in an app that adds no CSS. These are its styles, on top of those of a value. Light and dark follow the page's
+ * `color-scheme`.
+ */
 
 export const CARD_STYLES = `
 .conclave-card {

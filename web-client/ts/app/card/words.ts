@@ -1,4 +1,4 @@
-/** Every word that `<ApprovalCard>` writes itself, and the English defaults. */
+/** An app must be able to translate the card. So every word that `<ApprovalCard>` writes itself is here, with its English default. */
 import type { ApprovalStatus } from "../../rules/approvals/received.js";
 import { requestWarning } from "../../rules/approvals/warnings.js";
 import type { Disguise } from "../../rules/content/disguised_text.js";

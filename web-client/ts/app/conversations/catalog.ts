@@ -1,4 +1,7 @@
-/** Caches which conversations, invitations and blocks an endpoint has. They change seldom, and each read of them returns them all. */
+/**
+ * Every view needs to know the endpoint's conversations, invitations and blocks. They change seldom, and each read returns them all, so
+ * this file caches them.
+ */
 import type { Endpoint } from "../../endpoint/index.js";
 import { isGroup } from "../../rules/conversations/address.js";
 import type { EndpointEvent } from "../../rules/events.js";

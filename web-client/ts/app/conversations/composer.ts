@@ -1,4 +1,7 @@
-/** Turns what a person sends into a post with a context, and gives it to the engine, whose outbox survives a crash. */
+/**
+ * A "yes" is evidence only if it says what its author had seen. So this file adds that context to what a person sends, and writes the post
+ * to the engine's outbox, which survives a crash.
+ */
 import { withContext } from "../../rules/content/context.js";
 import { parseContent } from "../../rules/content/parse.js";
 import { readContext } from "../../rules/content/read.js";

@@ -1,6 +1,7 @@
 /**
- * The lines behind `conversations`: a summary of each conversation, the newest first. A line is cached until an event concerns its
- * conversation, and one that the list's limit leaves out is sorted without reading its history. Start at `Lines.read`.
+ * A list of many conversations must not read every history at each change. These are the lines behind `conversations`: a summary of each
+ * conversation, the newest first. A line is cached until an event concerns its conversation, and one that the list's limit leaves out is
+ * sorted without reading its history. Start at `Lines.read`.
  */
 import { addressesOf } from "../../rules/conversations/address.js";
 import { LATEST, latestKey } from "../../rules/conversations/keys.js";

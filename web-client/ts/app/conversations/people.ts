@@ -1,4 +1,7 @@
-/** Tells views whose device each member is, and whether it counts. It wraps `../users/` in a cache, so that no row waits long for the Registry. */
+/**
+ * Each row names its author's user, and no row may wait long for the Registry. So this cache tells views whose device each member is, and
+ * whether it counts.
+ */
 import type { Endpoint } from "../../endpoint/index.js";
 import { looksLikeDevice } from "../../rules/addresses.js";
 import { agentsIn, isGroup, membersOf } from "../../rules/conversations/address.js";

@@ -1,4 +1,7 @@
-/** Gathers the facts about one conversation, from which `rules/conversations/rows.ts` makes the rows. The view and the list both use it. */
+/**
+ * A view and its line in the list must agree. So both use this class to gather the facts about one conversation, from which `rowsOf` makes
+ * the rows.
+ */
 import { endingOf, type Member } from "../../rules/conversations/membership.js";
 import { inOrder, rowsOf } from "../../rules/conversations/rows.js";
 import type { Row } from "../../rules/conversations/types.js";

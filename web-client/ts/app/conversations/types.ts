@@ -1,4 +1,4 @@
-/** The public interface of a conversation's view. `rules/conversations/types.ts` has the types of its snapshot. */
+/** An app uses a view without knowing its class. This is the view's public interface, with the documentation of its methods. */
 import type { AttachOptions, ExportedHistory, ExportOptions } from "../../endpoint/index.js";
 import type { ConversationAddresses, ConversationSnapshot, Row } from "../../rules/conversations/types.js";
 import type { AgentAddress, Content, SentPost } from "../../rules/types.js";

@@ -1,5 +1,6 @@
 /**
- * Stores which posts were read, so that all tabs agree: it acknowledges their deliveries, and keeps an index of the others by conversation.
+ * All tabs must agree on which posts a person has read. So reading a post acknowledges its delivery, and this file keeps an index of the
+ * other deliveries by conversation.
  *
  * A person can also read a post before it is certified, when it has no delivery yet. The hashes of such posts are stored, and their
  * deliveries are acknowledged when they arrive.

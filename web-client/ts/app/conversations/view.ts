@@ -1,6 +1,7 @@
 /**
- * The view model of one conversation: its observable snapshot, its paging, and actions such as `send` and `markRead`. It reads
- * through a `Timeline`, and writes through a `Composer`. `types.ts` documents the methods. Start at `#read`.
+ * A page needs one object for a conversation, with all that it shows and does. This is that view model: an observable snapshot, paging, and
+ * actions such as `send` and `markRead`. It reads through a `Timeline`, and writes through a `Composer`. `types.ts` documents the methods.
+ * Start at `#read`.
  */
 import type { ExportedHistory, ExportOptions } from "../../endpoint/index.js";
 import { contentText } from "../../rules/content/text.js";

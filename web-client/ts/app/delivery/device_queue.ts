@@ -1,4 +1,7 @@
-/** Posts what waits for one device, as far as its window allows. One instance makes one attempt. Start at `DeviceQueue.post`. */
+/**
+ * A device that is away must not hold up its user's other devices. So each has a queue of its own. This class posts what waits in one, as
+ * far as the device has room. One instance makes one attempt. Start at `DeviceQueue.post`.
+ */
 import type { Endpoint } from "../../endpoint/index.js";
 import {
   contentFor,

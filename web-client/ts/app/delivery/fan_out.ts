@@ -1,6 +1,6 @@
 /**
- * The fan-out over a user's devices. It looks them up, and puts each request of the user's mailbox into the queue of every device that
- * must get it. It posts nothing. Start at `FanOut.run`.
+ * A request is for a user, and a post goes to one device. So this first stage of the outbox looks up the user's devices, and puts each
+ * waiting request into the queue of every device that must get it. It posts nothing. Start at `FanOut.run`.
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import { isUser } from "../../rules/addresses.js";

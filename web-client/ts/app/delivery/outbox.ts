@@ -1,5 +1,6 @@
 /**
- * The outbox of approvals: it brings requests, outcomes and the replies of `onApproval` to a user's devices (decision 0079). Start at
+ * The engine sends a post to one conversation. But a request must reach every device that a user has while it is open, also a new one or
+ * one that is away. This outbox stores an *entry* for each request, outcome and reply, and brings it to those devices. Start at
  * `Outbox.add`, and then at `#follow`.
  *
  * A request passes two stages. `FanOut` looks up the user's devices, and queues it for each. `Sender` posts what each device

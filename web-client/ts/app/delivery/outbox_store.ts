@@ -1,4 +1,7 @@
-/** The repository of the outbox. It has two tables: the entries, and one mailbox for each destination. `rules/delivery/` defines both. */
+/**
+ * What waits for a user must survive a restart. So the outbox has two tables: the waiting posts (*entries*), and for each user or agent a
+ * *mailbox*, which records its devices and why they wait.
+ */
 import type { Endpoint } from "../../endpoint/index.js";
 import type { Party } from "../../rules/content/statement.js";
 import { type Entry, INDEX, indexesOfEntry, type Kind, nameOf } from "../../rules/delivery/entry.js";

@@ -1,4 +1,7 @@
-/** The outbox's second stage. It works off the queues of a mailbox, records what is left, and reports a stall. Start at `Sender.attempt`. */
+/**
+ * A result must not wait for the Registry, so the outbox posts in a second stage that makes no lookup. It works off the queues of one
+ * user's devices, records what is left, and reports when none takes anything. Start at `Sender.attempt`.
+ */
 import type { Endpoint } from "../../endpoint/index.js";
 import { isUser } from "../../rules/addresses.js";
 import type { Party } from "../../rules/content/statement.js";

@@ -1,5 +1,6 @@
 /**
- * An observable value with immutable snapshots, which fits React's `useSyncExternalStore` and Svelte's store contract.
+ * Every framework must be able to follow a view or a list. So each is an observable value with immutable snapshots, which fits React's
+ * `useSyncExternalStore` and Svelte's store contract.
  *
  * Snapshots use structural sharing (`keepUnchanged`), so a view can skip an unchanged part by comparing references.
  */

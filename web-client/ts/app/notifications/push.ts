@@ -1,5 +1,6 @@
 /**
- * The public handlers for a service worker's Web Push events. Start at `handle`.
+ * A person should learn of a post while the app is closed. These are the public handlers for a service worker's Web Push events. Start at
+ * `handle`.
  *
  * A push carries no content. So the handler first shows a generic notification, the *plain* one. It then opens the endpoint, fetches
  * the new posts, and replaces that notification by one for each post.

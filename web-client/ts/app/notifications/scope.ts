@@ -1,4 +1,7 @@
-/** Typed access to the service worker's global scope, and a ping that finds a window in which the app is open. */
+/**
+ * A push shows nothing while the app is visible, and a click should focus the app's window. This file finds such a window, and gives typed
+ * access to the service worker's global scope.
+ */
 import { sleep } from "../../endpoint/index.js";
 import { IS_APP_OPEN } from "../../rules/push.js";
 

@@ -1,5 +1,6 @@
 /**
- * Manages the system's notification tray during one push, with all workarounds for single browsers. Start at `Tray.open`.
+ * Each browser has its own rules for notifications. This class manages the system's tray during one push, and has all the workarounds.
+ * Start at `Tray.open`.
  *
  * Browsers require a notification for each push. So a generic placeholder, the *plain* notification, is shown at once, and is closed
  * when the posts have their own.

@@ -1,4 +1,7 @@
-/** Waits until a direct conversation is read to its end. */
+/**
+ * An asker must know that no decision is still on its way. This function waits until a direct conversation is read to its end, or says why
+ * it cannot be.
+ */
 import type { Endpoint } from "../../endpoint/index.js";
 import type { AgentAddress } from "../../rules/types.js";
 import { backoffMs } from "../../rules/util/time.js";

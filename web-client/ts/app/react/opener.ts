@@ -1,4 +1,7 @@
-/** Adapts the props of `ConclaveProvider` to the `Opener` with which a `Session` opens an endpoint, or deletes its store. */
+/**
+ * A `Session` should know neither React nor the options of `Endpoint.open`. So this file turns the props of `ConclaveProvider` into the two
+ * functions that it needs: one opens an endpoint, and one deletes its store.
+ */
 import { Endpoint, type OpenOptions, type StoreOptions } from "../../endpoint/index.js";
 import { linkedController } from "../../rules/util/abort.js";
 import type { Opener } from "./session.js";

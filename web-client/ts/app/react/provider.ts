@@ -1,4 +1,7 @@
-/** The React context provider that owns an endpoint, and the hooks that read it. `session.ts` manages the endpoint's lifecycle. */
+/**
+ * All components of an app must share one endpoint. This is the React context provider that owns it, with the hooks that read it.
+ * `session.ts` manages the endpoint's lifecycle.
+ */
 import { invalidOptions } from "../../rules/errors.js";
 import {
   createContext,

@@ -1,6 +1,7 @@
 /**
- * The lifecycle of a `ConclaveProvider`'s endpoint, as an observable state machine that does not depend on React. It opens the
- * endpoint, reports its connection status, and reopens it with exponential backoff after a retryable failure. Start at `#run`.
+ * React mounts and unmounts at will, while an endpoint opens slowly and can fail. So its lifecycle is an observable state machine that does
+ * not depend on React. It opens the endpoint, reports its connection status, and reopens it with exponential backoff after a retryable
+ * failure. Start at `#run`.
  */
 import { closingOf, type Endpoint, startTimer } from "../../endpoint/index.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";

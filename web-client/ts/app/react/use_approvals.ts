@@ -1,4 +1,4 @@
-/** The React hook that subscribes a component to the list of received approval requests. */
+/** A component must render again when a request arrives or ends. This hook subscribes it to the list of received requests. */
 import { approvals, type ApprovalsOptions } from "../approvals/approvals.js";
 import type { ApprovalsState } from "../approvals/list.js";
 import { useEndpoint } from "./provider.js";

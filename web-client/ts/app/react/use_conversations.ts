@@ -1,4 +1,4 @@
-/** The React hooks that subscribe a component to the list of conversations, or to the view of one. */
+/** A component must render again when a post arrives. These hooks subscribe it to the list of conversations, or to the view of one. */
 import { useEffect, useMemo } from "react";
 import { LOADING } from "../../rules/conversations/loading.js";
 import type { ConversationSnapshot, ConversationSummary } from "../../rules/conversations/types.js";

@@ -1,4 +1,7 @@
-/** The React hook that lists and retires the logged-in user's devices. It polls the Registry while it is mounted. */
+/**
+ * A person must be able to notice a strange device, and retire it. This hook lists her devices. No event reports a new one, so it polls the
+ * Registry while it is mounted.
+ */
 import { invalidOptions } from "../../rules/errors.js";
 import { useMemo } from "react";
 import type { Endpoint } from "../../endpoint/index.js";

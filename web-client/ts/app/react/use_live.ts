@@ -1,4 +1,4 @@
-/** The React hook that subscribes a component to an observable `Live` value. The hooks for conversations, approvals and devices use it. */
+/** Every hook that follows a `Live` value must also work on a server, and before the endpoint has opened. They share this one. */
 import { useSyncExternalStore } from "react";
 import type { Live } from "../live/live.js";
 

@@ -1,4 +1,7 @@
-/** The public result type of `verifyApproval`, and the function that maps a verified receipt to it. */
+/**
+ * A program that acts on a receipt needs its facts, and not its signatures. This is the public result type of `verifyApproval`, and the
+ * function that makes it from a verified receipt.
+ */
 import { inputAfter } from "../../rules/approvals/outcome.js";
 import type { VerifiedReceipt } from "../../rules/approvals/receipt.js";
 import type { ApprovalOutcome, Edit, NamedFile, Party, Verdict } from "../../rules/content/statement.js";

@@ -1,6 +1,6 @@
 /**
- * Builds the findings in the report on a valid receipt. A *finding* answers one question, such as "Who decided?", and rates how well
- * the signatures support the answer. Start at `findingsOf`.
+ * Valid signatures do not yet tell a reader how far to trust a receipt. This file builds the findings in the report on a valid receipt. A
+ * *finding* answers one question, such as "Who decided?", and rates how well the signatures support the answer. Start at `findingsOf`.
  *
  * A decision's time and note never weaken a finding. Otherwise an approver could spoil the asker's receipt.
  */

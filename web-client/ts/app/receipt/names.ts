@@ -1,6 +1,6 @@
 /**
- * Formats a receipt's names, request text and edit for use inside the report's sentences. They are untrusted, and could spoof the
- * report's own words. So names are escaped, and a text is quoted only if all its characters are on an allowlist.
+ * A receipt's names, request text and edit are untrusted, and could imitate the report's own words. So this file escapes names for the
+ * report's sentences, and quotes a text only if all its characters are on an allowlist.
  */
 import type { Edit, Party, RequestPayload } from "../../rules/content/statement.js";
 import { idOf, isUser } from "../../rules/addresses.js";

@@ -1,4 +1,4 @@
-/** Reads a receipt from a file, and verifies it with the wasm module. The rules are in `rules/approvals/receipt.ts`. */
+/** The rules for a receipt do no I/O. This file reads one from a blob, and gives those rules the wasm module's signature check. */
 import { loadCore, type VerifyOptions } from "../../endpoint/verify.js";
 import {
   parseReceipt,

@@ -1,6 +1,6 @@
 /**
- * Verifies the receipt of an approval, and builds the human-readable report that the verify page and the commands show: a verdict, a
- * headline, quotations and findings. Start at `checkReceipt`.
+ * A person who gets a receipt cannot read its JSON. This file verifies the receipt of an approval, and builds the human-readable report
+ * that the verify page and the commands show: a verdict, a headline, quotations and findings. Start at `checkReceipt`.
  */
 import type { VerifiedReceipt } from "../../rules/approvals/receipt.js";
 import { markedJson, markHidden } from "../../rules/content/hidden.js";

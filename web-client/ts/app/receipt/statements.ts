@@ -1,6 +1,7 @@
 /**
- * Signs and verifies *statements*: the signed request, decisions and outcome of an approval. `makeReceipt` bundles them into one
- * file, with the Registry's timestamp.
+ * An approval must be provable without the conversation that carried it. So its request, decisions and outcome are *statements*, each with
+ * its own signature. This file signs and verifies them with the endpoint's key and its pinned Registry key. `makeReceipt` bundles them into
+ * one file, with the Registry's timestamp.
  *
  * The checks are in `rules/approvals/check.ts`. This file supplies them with the endpoint's Ed25519 functions and pinned Registry
  * key.

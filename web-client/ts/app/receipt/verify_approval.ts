@@ -1,4 +1,7 @@
-/** Verifies the receipt of an approval: in a browser or in Node, without a deployment, a store or a network. */
+/**
+ * Anybody can make a valid receipt, so a program must also check what it says. `verifyApproval` does both: in a browser or in Node, without
+ * a deployment, a store or a network.
+ */
 import type { WasmSource } from "../../endpoint/verify.js";
 import { isEqual } from "../../rules/content/schema.js";
 import type { ApprovalOutcome, Party } from "../../rules/content/statement.js";

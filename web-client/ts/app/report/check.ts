@@ -1,6 +1,6 @@
 /**
- * Checks an exported history, and explains the result to people. The commands and the page at `/verify/` share these words.
- * A program that only needs the facts uses `verify`.
+ * A person who gets an export cannot judge it from its signatures. This file checks an exported history, and explains the result to people.
+ * The commands and the page at `/verify/` share these words. A program that only needs the facts uses `verify`.
  */
 import { checkOptions, type CheckOptions, type Report, verdictOf } from "./report.js";
 import { ConclaveError } from "../../rules/errors.js";

@@ -1,4 +1,7 @@
-/** Builds the section of an export's report that says which user each device belongs to, and when it was registered. */
+/**
+ * An export's members are devices, and its reader asks about people. This section of the report says which user each device belongs to, and
+ * when it was registered.
+ */
 import type { Member } from "../../rules/evidence/certified.js";
 import { idOf } from "../../rules/addresses.js";
 import { isDevice } from "../../rules/users/principal.js";

@@ -1,6 +1,6 @@
 /**
- * Detects spoofing in an exported post: content that its receiver and the report's reader would see differently, such as hidden
- * characters, or text that imitates the report's own sentences. Start at `disguisesOf`.
+ * A validly signed post can still deceive. This file detects spoofing in an exported post: content that its receiver and the report's
+ * reader would see differently, such as hidden characters, or text that imitates the report's own sentences. Start at `disguisesOf`.
  */
 import { isObject } from "../../rules/content/schema.js";
 import { DISGUISE_TEXTS, disguisesIn } from "../../rules/content/disguised_text.js";

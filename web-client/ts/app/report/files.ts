@@ -1,5 +1,6 @@
 /**
- * Compares the files that a reader supplies with those that the posts name. Start at `matchFiles`.
+ * A post has only the hash of a file, and its reader wants to know whether the file in her hands is that one. This file compares the files
+ * that a reader supplies with those that the posts name. Start at `matchFiles`.
  *
  * Only hashes count. A file's name and type are its author's words, so no sentence here quotes them.
  */

@@ -1,6 +1,7 @@
 /**
- * Builds the findings in the report on a valid exported history. A *finding* answers one question, such as "Is it the whole
- * conversation?", and rates how well the signatures support the answer. Start at `findingsOf`.
+ * Valid signatures do not yet tell a reader how far to trust an export. This file builds the findings in the report on a valid exported
+ * history. A *finding* answers one question, such as "Is it the whole conversation?", and rates how well the signatures support the answer.
+ * Start at `findingsOf`.
  */
 import { timeText } from "../../rules/content/text.js";
 import type { AgentAddress } from "../../rules/types.js";

@@ -1,6 +1,7 @@
 /**
- * Formats the posts of an exported history for its report, and adds a warning, or *mark*, to each that could be misread. An example
- * is a "yes" that was written before the post above it. Start at `reportMessages`.
+ * The certified order is not always the order in which people wrote. This file formats the posts of an exported history for its report, and
+ * adds a warning, or *mark*, to each that could be misread. An example is a "yes" that was written before the post above it. Start at
+ * `reportMessages`.
  *
  * The checks use each post's *context*: the time and the last seen post that its author claims. Nobody verifies that claim. So a
  * mark speaks only about its own post, and never says that an author saw another.

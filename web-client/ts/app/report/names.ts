@@ -1,4 +1,7 @@
-/** Formats members' names for a report, and detects names that look alike. */
+/**
+ * A member chooses its own name, and could pick one that passes for another's. This file formats members' names for a report, and detects
+ * names that look alike.
+ */
 import type { Member } from "../../rules/evidence/certified.js";
 import { idOf } from "../../rules/addresses.js";
 import type { AgentAddress } from "../../rules/types.js";

@@ -1,4 +1,7 @@
-/** The public option and result types of `checkExport`, and the rule that derives a verdict from the findings. */
+/**
+ * The page and the commands must give one file the same verdict. So the rule that derives it from the findings is here, with the public
+ * option and result types of `checkExport`.
+ */
 import type { ExportVerification, VerifyOptions } from "../../endpoint/verify.js";
 import { invalidOptions } from "../../rules/errors.js";
 import type { Ed25519Jwk } from "../../rules/types.js";

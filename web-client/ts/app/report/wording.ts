@@ -1,7 +1,6 @@
 /**
- * Turns the verification result of an exported history into the English text of its report. Start at `explain`.
- *
- * The reader knows nothing of Conclave, so the Registry is "the server" and a post is a "message".
+ * The reader of a report knows nothing of Conclave. So this file puts the result of an export's verification into everyday English, in
+ * which the Registry is "the server" and a post is a "message". Start at `explain`.
  */
 import type { ExportProblem, ExportVerification } from "../../endpoint/verify.js";
 import { scopeText } from "./devices.js";

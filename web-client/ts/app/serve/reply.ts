@@ -1,7 +1,6 @@
 /**
- * Sends a handler's reply idempotently. Start at `Replier.send`.
- *
- * The reply has the message's hash as its idempotency key. So after a crash, nobody gets a second reply, or a different one.
+ * A handler may run again after a crash, and nobody may then get a second reply, or a different one. So a reply has the message's hash as
+ * its idempotency key. Start at `Replier.send`.
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import { withContext } from "../../rules/content/context.js";

@@ -1,4 +1,4 @@
-/** A timeout for code that we do not control, such as the app's handlers. */
+/** An app's handler may never return, and must not stop the agent for ever. This is a timeout for such code. */
 import type { Clock } from "../../endpoint/index.js";
 import { abortable } from "../../rules/util/abort.js";
 

@@ -1,4 +1,4 @@
-/** The public types of `serve`. */
+/** `serve` and `AgentObject` call an app's handler in the same way. These are the public types of that contract. */
 import type { AgentAddress, Delivery, Message, UserAddress } from "../../rules/types.js";
 import type { Reply } from "./reply.js";
 

@@ -1,4 +1,7 @@
-/** Runs stored work when it is due. The work is in indexes whose sort keys begin with a time on the deployment's clock. */
+/**
+ * A deadline or a retry must also happen after a restart, so it is stored in an index that is sorted by time on the deployment's clock.
+ * This timer runs the work of such indexes when it is due.
+ */
 import type { Endpoint } from "../../endpoint/index.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 import { inParallel } from "../../rules/util/in_parallel.js";

@@ -1,5 +1,6 @@
 /**
- * A table with secondary indexes, on top of the endpoint's key-value store (`Endpoint.values`).
+ * The endpoint's store has only keys and values (`Endpoint.values`), and approvals must be found by addressee, state and time. So this is a
+ * table with secondary indexes on top of it.
  *
  * An index entry is an ordinary key, so `scan` reads an index as a range of keys. A record and its entries change in one
  * transaction.

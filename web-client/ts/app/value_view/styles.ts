@@ -1,4 +1,7 @@
-/** The styles of a drawn value, and how styles get into a page. No rule may clip, scroll or fold a value. */
+/**
+ * A person must see all of a value that she signs. So none of these styles may clip, scroll or fold one. The file also puts styles into a
+ * page.
+ */
 
 /**
  * An app sets `--conclave-NAME` on any ancestor. `--_NAME` is that value, or else the default. Each default is mixed with the text's

@@ -1,4 +1,4 @@
-/** Draws a signed value in a page without React. */
+/** A page without React must show a signed value as safely as a component does. `valueElement` draws it with the DOM. */
 import type { JsonValue } from "../../rules/types.js";
 import { adoptStyles, VALUE_STYLES } from "./styles.js";
 import { MARK_WORDS, type MarkWords, ValueView } from "./value_view.js";

@@ -1,4 +1,4 @@
-/** How far a request has come for one addressee. Does no I/O. */
+/** An asker wants to know why a person has not answered. This rule sums up the progress on her devices in one state. Does no I/O. */
 import type { Party } from "../content/statement.js";
 import type { Obstacle } from "../delivery/mailbox.js";
 import type { WaitReason } from "../delivery/wait.js";

@@ -1,6 +1,6 @@
 /**
- * The stored records of a sent approval request, their state transitions as pure functions, and their secondary indexes (decision
- * 0068). A *pass* is one run of the reconciler over one approval.
+ * An asker can crash at any moment, so all that it knows of a request is stored. This file has the records, their state transitions as pure
+ * functions, and their secondary indexes. A *pass* is one run of the reconciler over one approval.
  *
  * The store applies each change in one transaction with its indexes. So any number of processes may work on one approval.
  */

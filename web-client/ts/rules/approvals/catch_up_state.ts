@@ -1,5 +1,6 @@
 /**
- * Decides whether a device's list of requests may still be untrue: `ApprovalsState.isCatchingUp`. Start at `update`. Does no I/O.
+ * A page must not say "no requests" while some are still arriving. This file decides whether a device's list of requests may still be
+ * untrue: `ApprovalsState.isCatchingUp`. Start at `update`. Does no I/O.
  *
  * It has hysteresis. Catching up begins only with a connection, a burst or a backlog, so a single new request causes no flicker. It
  * ends when nothing is left to read or to expect.

@@ -1,4 +1,7 @@
-/** Verifies who signed a statement. Start at `verifyStatement`. The caller supplies Ed25519, so nothing here needs the wasm module. */
+/**
+ * A statement counts only with its signer's signature, and a card that the Registry has signed. This file verifies who signed a statement.
+ * Start at `verifyStatement`. The caller supplies Ed25519, so nothing here needs the wasm module.
+ */
 import { canonicalBytes, isJson } from "../content/canonical.js";
 import { is32Bytes, matching } from "../content/fields.js";
 import { isIsoTime, type Party, type Payload, type Statement, STATEMENT_DEPTH_MAX } from "../content/statement.js";

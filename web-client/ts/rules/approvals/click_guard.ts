@@ -1,6 +1,6 @@
 /**
- * Protects against clickjacking: disables a request's buttons for a moment after its row has appeared or moved. An asker chooses
- * when a request appears or ends, so it could slide one under a finger that is on its way to another. Does no I/O.
+ * An asker chooses when a request appears or ends, so it could slide one under a finger that is on its way to another. Against such
+ * clickjacking, this rule disables a request's buttons for a moment after its row has appeared or moved. Does no I/O.
  */
 import type { ApprovalStatus } from "./received.js";
 

@@ -1,6 +1,6 @@
 /**
- * The changes that a person is making to a request's input, before she approves it. A form control can alter the text that it is
- * given, so a value enters the edit only when she types or chooses it. Immutable, and does no I/O.
+ * A form control can alter the text that it is given, and the person would then sign a change that she never made. So a value enters this
+ * draft of her edit only when she types or chooses it. Immutable, and does no I/O.
  */
 import { isJson } from "../content/canonical.js";
 import type { Disguise } from "../content/disguised_text.js";

@@ -1,6 +1,6 @@
 /**
- * Decides when a device posts `hello` to an asker (decision 0068). An asker may skip a device that is not among its user's active
- * ones, so a device that may have dropped out announces itself again. Other visits do not, because a hello wakes the asker. Does no I/O.
+ * An asker may skip a device that is not among its user's active ones. So a device that may have dropped out announces itself with a
+ * `hello`, and this rule decides when. Other visits post none, because a hello wakes the asker. Does no I/O.
  */
 import type { Listed } from "../users/device_list.js";
 import { backoffMs, DAY_MS, HOUR_MS } from "../util/time.js";

@@ -1,4 +1,4 @@
-/** Parses an answer of the history route. The device trusts nothing in it, so each entry is still to be verified. */
+/** A device trusts nothing in an answer of the app's history route. This file parses one. Each of its entries is still to be verified. */
 import { isObject } from "../content/schema.js";
 import { ConclaveError, type ErrorCode } from "../errors.js";
 import { sortable } from "../util/time.js";

@@ -1,4 +1,7 @@
-/** Marks the hidden characters of a request for an app that shows it as plain text, and keeps those marks out of an edit. */
+/**
+ * An app that shows a request as plain text would hide its invisible characters. This file marks them, and keeps those marks out of an
+ * edit.
+ */
 import { markHidden } from "../content/hidden.js";
 import { isEqual, isObject } from "../content/schema.js";
 import type { Edit } from "../content/statement.js";

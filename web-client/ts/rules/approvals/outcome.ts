@@ -1,6 +1,6 @@
 /**
- * How an outcome follows from decisions. The asker uses `decisionProblem` and `outcomeOf` to end a request. A device and the
- * checker of a receipt use `outcomeProblem` to test the asker's word.
+ * An asker could claim an outcome that nobody has decided. So one rule says how an outcome follows from decisions. The asker uses
+ * `decisionProblem` and `outcomeOf` to end a request. A device and the checker of a receipt use `outcomeProblem` to test the asker's word.
  */
 import { canonicalBytes, canonicalJson } from "../content/canonical.js";
 import { encodeContent } from "../content/encode.js";

@@ -1,6 +1,7 @@
 /**
- * Plans the reconciliation of one sent approval request: compares its stored state with the desired one, and returns the next missing
- * step (decision 0068). Does no I/O. Start at `Planner.nextStep`.
+ * The order of an approval's steps must hold after any crash, and be testable without a store. This file plans the reconciliation of one
+ * sent approval request: compares its stored state with the desired one, and returns the next missing step. Does no I/O. Start at
+ * `Planner.nextStep`.
  *
  * The caller reads the store, executes the step, and repeats that until none is left. That is one *pass*, and has one `Planner`.
  * Each step is idempotent, and one that others can see follows only from what is stored. So a process may crash at any point.

@@ -1,4 +1,7 @@
-/** Parses and verifies the receipt of an approval, in the steps of `docs/receipt-format.md`. Start at `verifyReceipt`. */
+/**
+ * Anybody with the Registry's key must be able to check an approval, years later and offline. This file parses and verifies the receipt of
+ * an approval, in the steps of `docs/receipt-format.md`. Start at `verifyReceipt`.
+ */
 import { canonicalJson, isJson } from "../content/canonical.js";
 import { type Form, is32Bytes, matching, wrongField } from "../content/fields.js";
 import { isObject } from "../content/schema.js";

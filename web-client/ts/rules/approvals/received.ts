@@ -1,5 +1,6 @@
 /**
- * The stored record of a received approval request, its state transitions, and its status (decision 0068). Does no I/O.
+ * A device must show a request truly, even if its asker lies. This file has the stored record of a received request, its state transitions,
+ * and its status. Does no I/O.
  *
  * A notice can be replaced or hidden, so the device keeps its own copy of each statement. The asker chooses the order of its posts,
  * so what the device shows does not depend on whether the request or the outcome came first.

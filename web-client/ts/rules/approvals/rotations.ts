@@ -1,4 +1,7 @@
-/** Reads the rotations of a Registry's key. `crates/crypto/src/registry_keys.rs` writes them. */
+/**
+ * A receipt may be older than the Registry's present key, so it carries the chain of that key's rotations. This file reads the chain.
+ * `crates/crypto/src/registry_keys.rs` writes it.
+ */
 import { fromBase64url, toBase64url } from "../util/base64url.js";
 import type { IsSigned } from "./check.js";
 

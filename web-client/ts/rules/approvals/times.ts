@@ -1,4 +1,4 @@
-/** The times of statements, in milliseconds since the epoch. */
+/** A statement has its times as texts, and the rules compare numbers. These functions give them in milliseconds since the epoch. */
 import type { RequestPayload } from "../content/statement.js";
 import type { Checked } from "./check.js";
 

@@ -1,4 +1,7 @@
-/** Warns of text in an approval that can mislead. The person who decides and the reader of the receipt get the same sentences. */
+/**
+ * The text of an approval can mislead. This file words the warnings, so that the person who decides and the reader of the receipt get the
+ * same sentences.
+ */
 import { type Disguise, DISGUISE_TEXTS, disguisesIn } from "../content/disguised_text.js";
 import type { Edit, RequestPayload } from "../content/statement.js";
 

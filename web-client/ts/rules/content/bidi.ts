@@ -1,6 +1,7 @@
 /**
- * Says in which order a screen draws a line: Unicode's bidirectional algorithm, https://www.unicode.org/reports/tr9/, whose names for
- * classes and rules this file uses. Start at `drawn`. It knows only common characters, so that it needs none of Unicode's tables.
+ * Invisible controls can reorder a text, and only the drawn order shows whether they do. This file says in which order a screen draws a
+ * line: Unicode's bidirectional algorithm, https://www.unicode.org/reports/tr9/, whose names for classes and rules this file uses. Start at
+ * `drawn`. It knows only common characters, so that it needs none of Unicode's tables.
  */
 
 /** The common combining marks. */

@@ -1,4 +1,4 @@
-/** Writes canonical JSON (RFC 8785), in which each value has one text. */
+/** A signature covers bytes, so each value must have exactly one text. This file writes canonical JSON (RFC 8785). */
 import { LONE_SURROGATE } from "./encode.js";
 
 /**

@@ -1,5 +1,5 @@
 /**
- * Encrypts and hashes a file, in one piece, with Web Crypto (decision 0064).
+ * The deployment stores files, and must not read them. So the client encrypts and hashes a file, in one piece, with Web Crypto.
  *
  * The cipher is AES-256-GCM with a nonce of zeros. That is safe only because `attach` draws a new key for every file.
  */

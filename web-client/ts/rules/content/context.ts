@@ -1,4 +1,7 @@
-/** Writes the part that says what a post's author had been shown. `Endpoint.send` never adds it: it signs only what it is given. */
+/**
+ * A post's position does not prove what its author had seen. This file writes the part that says so. `Endpoint.send` never adds it: it
+ * signs only what it is given.
+ */
 import { ConclaveError } from "../errors.js";
 import type { Content, ContentPart } from "../types.js";
 import { optionCheck } from "../util/options.js";

@@ -1,5 +1,6 @@
 /**
- * Judges whether the invisible direction controls of a text change how it reads. Start at `misdirects`.
+ * Direction controls can make "100" read as "001", but Arabic and Hebrew need them. This file judges whether the invisible direction
+ * controls of a text change how it reads. Start at `misdirects`.
  *
  * It draws each line with its controls and without them. Honest controls repair a line: whatever they move ends up as it was written.
  * Any other move misleads. `docs/receipt-format.md` defines the rule, so change both together.

@@ -1,5 +1,6 @@
 /**
- * Finds text that a person reads differently from a program. Start at `disguisesIn`.
+ * A person must not sign a text that a program reads differently. This file finds text that a person reads differently from a program.
+ * Start at `disguisesIn`.
  *
  * The rules find the known tricks, and leave ordinary writing alone. `docs/receipt-format.md` defines them, so change both together.
  */

@@ -1,4 +1,7 @@
-/** Compares a JSON text with the value that it is parsed to, so that nobody signs a value that its author did not write. */
+/**
+ * `JSON.parse` rounds a long number and drops a repeated key, and nobody should sign a value that its author did not write. So this file
+ * compares a JSON text with the value that it is parsed to.
+ */
 
 /** A string, a number, or a character of the structure. It is only used on valid JSON. */
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*|[{}[\],]/g;

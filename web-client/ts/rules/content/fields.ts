@@ -1,4 +1,7 @@
-/** Tests the fields of a part or a statement. Both count only in their exact form. */
+/**
+ * A part or a statement counts only in its exact form, or an extra field could carry words that no reader shows. These functions test the
+ * fields.
+ */
 import { isObject } from "./schema.js";
 
 /** The largest file, in bytes: 25 MiB. */

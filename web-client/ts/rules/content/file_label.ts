@@ -1,4 +1,4 @@
-/** Reads what a post says about a file out of a blob. */
+/** A blob may lack a name or have an invalid type, and a post needs both. This file reads what a post says about a file out of a blob. */
 import { ConclaveError } from "../errors.js";
 import { describeError } from "../util/foreign_error.js";
 import { isMediaType } from "./fields.js";

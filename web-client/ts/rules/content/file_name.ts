@@ -1,4 +1,4 @@
-/** Makes a received file name safe to save under (ATCH-042). The name in a post is whatever its author wrote. */
+/** The name of a received file is whatever its author wrote, such as `../x`. This file makes it safe to save under (ATCH-042). */
 import { DIRECTION_CONTROLS } from "./direction.js";
 import { INVISIBLE } from "./hidden.js";
 

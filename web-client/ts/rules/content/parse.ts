@@ -1,4 +1,4 @@
-/** Checks a content early, for a caller that uploads files or queues the content before an endpoint sees it. */
+/** An invalid content should fail before its files are uploaded, or it is queued. This file checks one before an endpoint sees it. */
 import { ConclaveError } from "../errors.js";
 import type { Content } from "../types.js";
 import { encodeContent } from "./encode.js";

@@ -1,5 +1,6 @@
 /**
- * Reads the data parts that Conclave's own programs write (decision 0039). Start at `readContent`.
+ * A post's content is a list of parts, and every reader must give them the same meaning. This file reads the data parts that Conclave's own
+ * programs write. Start at `readContent`.
  *
  * A part counts only in its exact form and place. Otherwise a post could carry words that one reader shows and another leaves out.
  */

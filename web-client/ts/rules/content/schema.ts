@@ -1,6 +1,7 @@
 /**
- * Checks an approver's edits against a subset of JSON Schema. The approver gets the schema from another agent, so the subset has no
- * `pattern` and no `$ref`: with those, a short schema can take any amount of time.
+ * An asker limits what an approver may change, and each side must enforce the same limits. This file checks an approver's edits against a
+ * subset of JSON Schema. The approver gets the schema from another agent, so the subset has no `pattern` and no `$ref`: with those, a short
+ * schema can take any amount of time.
  */
 import type { JsonValue } from "../types.js";
 import { isPlain } from "./encode.js";

@@ -1,6 +1,6 @@
 /**
- * The one rule for how a page shows a signed value: as labelled fields, in which every character is visible or has a mark.
- * Start at `shownValue`. Decision 0077 has the reasons.
+ * A person cannot check raw JSON, and a prettier form could hide a part of it. So one rule says how a page shows a signed value: as
+ * labelled fields, in which every character is visible or has a mark. Start at `shownValue`.
  */
 import type { JsonValue } from "../types.js";
 import { RIGHT_TO_LEFT } from "./direction.js";

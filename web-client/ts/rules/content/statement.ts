@@ -1,6 +1,7 @@
 /**
- * The forms of the three statements of an approval: request, decision and outcome. Start at `parseStatement`.
- * `docs/receipt-format.md` has the same facts for other implementations. `rules/approvals/` verifies a statement.
+ * Any history can have the posts of an approval, and every reader must recognise them and show the same words. So the client knows the
+ * forms of its three statements: request, decision and outcome. Start at `parseStatement`. `docs/receipt-format.md` has the same facts for
+ * other implementations. Only `@conclave/approvals` signs or verifies a statement.
  */
 import type { GeneralJws } from "../evidence/certified.js";
 import type { AgentAddress, JsonValue, UserAddress } from "../types.js";

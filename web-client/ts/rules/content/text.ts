@@ -1,4 +1,4 @@
-/** Puts a post's content into words for a person. The report, the demo and the commands all show these. */
+/** A row, a report and a command must show a post in the same words. So this file alone puts a post's content into words for a person. */
 import type { Payload } from "./statement.js";
 import type { Content, JsonValue } from "../types.js";
 import { markedJson, markHidden } from "./hidden.js";

@@ -1,4 +1,7 @@
-/** The keys of the two values that views store for a conversation. `Endpoint.forget` deletes them. */
+/**
+ * `Endpoint.forget` must delete what views have stored for a conversation, and cannot import them. So the keys of those two values are
+ * here.
+ */
 import type { Address } from "../types.js";
 
 /** The hashes of the posts that were read before they were certified. */

@@ -1,4 +1,4 @@
-/** The snapshot of a conversation that has not been read. A server renders it too. */
+/** A page renders before the store is read, and a server has no store. Both show this snapshot. */
 import type { ConversationSnapshot } from "./types.js";
 
 export const LOADING: ConversationSnapshot = {

@@ -1,4 +1,4 @@
-/** What a view of a conversation shows. */
+/** A page renders a conversation from plain data. These are the public types of that snapshot. */
 import type { FilePart } from "../content/read.js";
 import type { Party } from "../content/statement.js";
 import type { ShownPart } from "../content/text.js";

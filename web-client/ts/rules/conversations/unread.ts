@@ -1,6 +1,7 @@
 /**
- * Decides which posts are unread, and which deliveries a reader has finished. A certified post is unread until its delivery is
- * acknowledged. An announced post has no delivery yet, so it is unread until its hash is stored as *seen*. Does no I/O.
+ * A person can read a post before or after it is certified, and it must count as unread only once. This file decides which posts are
+ * unread, and which deliveries a reader has finished. A certified post is unread until its delivery is acknowledged. An announced post has
+ * no delivery yet, so it is unread until its hash is stored as *seen*. Does no I/O.
  */
 import type { PostEvent } from "../events.js";
 import type { AgentAddress } from "../types.js";

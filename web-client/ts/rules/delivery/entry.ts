@@ -1,6 +1,7 @@
 /**
- * One entry of the outbox: "this user must have this content, under this key, until this time" (decision 0079). The file has the
- * record, its state transitions as pure functions, and its secondary indexes. Does no I/O.
+ * A post for a user may wait for days, until each device can take it. The outbox stores it as an *entry*: "this user must have this
+ * content, under this key, until this time". The file has the record, its state transitions as pure functions, and its secondary indexes.
+ * Does no I/O.
  *
  * The outbox calls each agent that an entry goes to a *device*. A program is its own only device.
  */

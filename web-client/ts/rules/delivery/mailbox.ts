@@ -1,6 +1,7 @@
 /**
- * What the outbox knows about one destination: which devices get its entries, what they wait for, and when to try again (decision
- * 0079). The file has the record, its state transitions as pure functions, and its secondary indexes. Does no I/O.
+ * The outbox must not look a user up, or report an absence, anew for every request. So it keeps a *mailbox* for each user or agent: which
+ * devices get its entries, what they wait for, and when to try again. The file has the record, its state transitions as pure functions, and
+ * its secondary indexes. Does no I/O.
  */
 import { isUser } from "../addresses.js";
 import type { Party } from "../content/statement.js";

@@ -1,4 +1,4 @@
-/** Why something that a user must have is not posted yet. */
+/** A request that has not reached a device must say why. These are the reasons, and which error leads to which. */
 import { ConclaveError, type ErrorCode, hasCode } from "../errors.js";
 
 /**

@@ -1,5 +1,6 @@
 /**
- * Flow control for one device: compares what it lacks with what it can take (decision 0079). Does no I/O.
+ * A device that is away must still have room for the outcome of each request that it got. This is the flow control that keeps that room.
+ * Does no I/O.
  *
  * A conversation takes a limited number of uncertified posts, and a device that is away certifies none. So each kind of entry may
  * fill only a part of that limit, its *window*. A request gets a small one while the device is away. That leaves room for its outcome,

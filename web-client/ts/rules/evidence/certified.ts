@@ -1,6 +1,6 @@
 /**
- * Converts the canonical lines of a history to the package's public types. The wasm module has already verified every
- * line, so nothing is validated here.
+ * The wasm module returns a history as lines of text, and an app needs objects. This file converts the canonical lines of a history to the
+ * package's public types. The wasm module has already verified every line, so nothing is validated here.
  */
 import type { AgentAddress, Content, Ed25519Jwk, HistoryEntry, SignerEntry, UserAddress } from "../types.js";
 import { fromBase64url } from "../util/base64url.js";

@@ -1,4 +1,7 @@
-/** Finds the Registry key that a file names, and gives keys a form that people can compare. */
+/**
+ * A file proves something only under a Registry's key that its reader trusts. This file finds the key that a file names, and gives keys a
+ * form that people can compare.
+ */
 import { keyJson, parseJwk } from "./registry_key.js";
 import { ConclaveError, invalidOptions } from "../errors.js";
 import type { Ed25519Jwk } from "../types.js";

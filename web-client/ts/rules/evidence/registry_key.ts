@@ -1,4 +1,4 @@
-/** Reads a Registry's key from text, and encodes it for the wasm module. */
+/** A Registry's key comes from a person or a file, and may be malformed. This file reads one from text, and encodes it for the wasm module. */
 import { invalidOptions } from "../errors.js";
 import type { Ed25519Jwk } from "../types.js";
 

@@ -1,4 +1,7 @@
-/** Decides which line each event of an endpoint writes to the log. Each field is picked by name, because a post's event has its content. */
+/**
+ * No content of a post may reach a log, and a post's event has it. So this file decides which line each event writes, and picks each field
+ * by name.
+ */
 import type { EndpointEvent } from "../events.js";
 import type { AgentAddress } from "../types.js";
 import type { Fields } from "./line.js";

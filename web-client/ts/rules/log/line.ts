@@ -1,4 +1,7 @@
-/** Formats a log line as a message and logfmt pairs. No value can end the line, pass for another pair, or make the line long. */
+/**
+ * Other agents choose some of the values in a log. So this file formats a line as a message and logfmt pairs, in which no value can end the
+ * line, pass for another pair, or make the line long.
+ */
 import { ConclaveError } from "../errors.js";
 import { describeError, printableText } from "../util/foreign_error.js";
 

@@ -1,4 +1,7 @@
-/** The package's side of the log: limits and formats each line, and hands it to the loggers. Start at `Log.write`. */
+/**
+ * An app's logger must get safe lines, and not too many. This class limits and formats each line, and hands it to the loggers. Start at
+ * `Log.write`.
+ */
 import { type ErrorCode, hasCode } from "../errors.js";
 import { isError, isPromise } from "../util/kinds.js";
 import { errorFields, type Fields, formatLine, formatValue } from "./line.js";

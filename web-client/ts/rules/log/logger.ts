@@ -1,4 +1,4 @@
-/** The interface of an app's logger, and the form in which a line travels from a worker or another tab. */
+/** An app brings its own logger. This is its interface, and the form in which a line travels to it from a worker or another tab. */
 
 /**
  * Receives the package's log. `console`, pino and winston fit as they are. Leave out a method to turn its level off, so `{}` logs

@@ -1,6 +1,6 @@
 /**
- * A hierarchical round-robin scheduler, which decides which message `serve` works on next (decision 0073). Does no I/O. Start at
- * `FairScheduler.start`.
+ * One busy sender must not keep an agent from the others. This is a hierarchical round-robin scheduler, which decides which message `serve`
+ * works on next. Does no I/O. Start at `FairScheduler.start`.
  *
  * - It rotates over the ranks, over the *parties* within a rank, and over the *flows* of a party. A party is a user with all its
  *   devices, or any other agent, and runs one step at most. A flow is one sender's queue in one conversation.

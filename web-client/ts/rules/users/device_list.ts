@@ -1,4 +1,7 @@
-/** What one store knows about one user's devices, and how a new answer of the Registry changes that. Does no I/O. */
+/**
+ * The Registry's answers can be late, incomplete, or older after a restore, and a retired device must stay retired. So these rules say how
+ * a new answer changes what one store knows about one user's devices. Does no I/O.
+ */
 import type { AgentAddress, UserAddress } from "../types.js";
 
 /** One agent of a user. Times are the Registry's, in milliseconds since the epoch. */

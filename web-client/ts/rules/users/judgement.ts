@@ -1,8 +1,6 @@
 /**
- * Decides what a post is, and whether its device counts. Does no I/O. Start at `judge`.
- *
  * The deployment refuses a retired device's proof, but a modified client can leave its proof out. So every reader of posts must enforce
- * retirements and suspensions itself (decision 0073).
+ * retirements and suspensions itself. This rule decides what a post is, and whether its device counts. Does no I/O. Start at `judge`.
  */
 import { type ContentReading, readContent } from "../content/read.js";
 import type { AgentAddress, Content, UserAddress } from "../types.js";

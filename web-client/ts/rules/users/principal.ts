@@ -1,4 +1,7 @@
-/** Relates a user id to the cards of that user's devices. `crates/crypto/src/user.rs` has the same rules. */
+/**
+ * The Registry's list of a user's devices is not signed, but each device's card is. These functions check that a card belongs to a user id.
+ * `crates/crypto/src/user.rs` has the same rules.
+ */
 import { isUserId } from "../addresses.js";
 import { fromBase64url, toBase64url } from "../util/base64url.js";
 import type { Member } from "../evidence/certified.js";
