@@ -1,6 +1,5 @@
 /**
- * An asker that was away must not sign an outcome while a decision lies unread. This file makes an asker read the conversations of a
- * request before it signs the outcome.
+ * An asker that was away must not sign an outcome while a decision lies unread. So it first reads the conversations of the request.
  *
  * `catchUp` comes before an approval. Any conversation could have a rejection, which overrides every approval, so it fails unless it
  * has read them all. `tryToRead` comes before every other outcome, and gives up after a while.
