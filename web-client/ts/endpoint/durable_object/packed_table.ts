@@ -23,13 +23,13 @@ const MAGIC = new TextEncoder().encode("conclave/pack/v1");
 const LENGTH_BYTES = 4;
 
 /** A row with its encoded key. */
-type Entry = readonly [key: Uint8Array, value: Uint8Array];
+type EncodedRow = readonly [key: Uint8Array, value: Uint8Array];
 
 interface Pack {
   readonly key: Uint8Array;
   readonly bytes: number;
   /** In key order, and never empty. */
-  readonly entries: readonly Entry[];
+  readonly rows: readonly EncodedRow[];
 }
 
 /** Like `readTable`, for a table of packs. */
@@ -37,18 +37,18 @@ export function readPacked(run: RunSql, [table, kind, key, limit, before]: Looku
   const start = encodeKey(key);
   const first = findPack(run, table, key);
   if (kind === "at")
-    return first?.entries.filter(([at]) => compare(at, start) === 0).map(([, value]) => [key, value]) ?? [];
+    return first?.rows.filter(([at]) => compare(at, start) === 0).map(([, value]) => [key, value]) ?? [];
 
   const end = kind === "below" ? beyond(key) : before ? encodeKey(before) : beyond([]);
-  const isInRange = ([at]: Entry) =>
+  const isInRange = ([at]: EncodedRow) =>
     compare(at, end) < 0 && (kind === "below" ? compare(at, start) >= 0 : compare(at, start) > 0);
-  const found = first?.entries.filter(isInRange) ?? [];
+  const found = first?.rows.filter(isInRange) ?? [];
   // Some runtimes bind an empty blob as NULL.
   const next = `SELECT key, value FROM ${quoted(table)} WHERE key > ifnull(?, x'') AND key < ? ORDER BY key LIMIT 1`;
   for (let after = start; found.length < limit; ) {
     const [pack] = run(next, after, end).map(toPack);
     if (pack === undefined) break;
-    found.push(...pack.entries.filter(isInRange));
+    found.push(...pack.rows.filter(isInRange));
     after = pack.key;
   }
   return found.slice(0, limit).map(([at, value]) => [decodeKey(at), value]);
@@ -60,11 +60,11 @@ export function writePacked(run: RunSql, [table, key, value]: Change): void {
   const at = encodeKey(key);
   const found = findPack(run, table, key);
   const pack =
-    found && (found.bytes < FULL_BYTES || found.entries.some(([other]) => compare(other, at) >= 0)) ? found : undefined;
-  const entries = pack?.entries.filter(([other]) => compare(other, at) !== 0) ?? [];
-  if (value !== undefined) entries.push([at, value as Uint8Array]);
-  entries.sort(([one], [other]) => compare(one, other));
-  writeTable(run, [table, pack ? decodeKey(pack.key) : key, entries.length > 0 ? encodePack(entries) : undefined]);
+    found && (found.bytes < FULL_BYTES || found.rows.some(([other]) => compare(other, at) >= 0)) ? found : undefined;
+  const rows = pack?.rows.filter(([other]) => compare(other, at) !== 0) ?? [];
+  if (value !== undefined) rows.push([at, value as Uint8Array]);
+  rows.sort(([one], [other]) => compare(one, other));
+  writeTable(run, [table, pack ? decodeKey(pack.key) : key, rows.length > 0 ? encodePack(rows) : undefined]);
 }
 
 /** Finds the only pack that can have the row with this key. */
@@ -77,11 +77,11 @@ function findPack(run: RunSql, table: string, key: Key): Pack | undefined {
 function toPack(row: Record<string, unknown>): Pack {
   const key = row["key"] as Uint8Array;
   const value = row["value"] as Uint8Array;
-  return { key, bytes: value.length, entries: (isBytes(value) && decodePack(value)) || [[key, value]] };
+  return { key, bytes: value.length, rows: (isBytes(value) && decodePack(value)) || [[key, value]] };
 }
 
-function encodePack(entries: readonly Entry[]): Uint8Array {
-  const fields = entries.flat();
+function encodePack(rows: readonly EncodedRow[]): Uint8Array {
+  const fields = rows.flat();
   const bytes = new Uint8Array(fields.reduce((sum, field) => sum + LENGTH_BYTES + field.length, MAGIC.length));
   const view = new DataView(bytes.buffer);
   bytes.set(MAGIC);
@@ -94,7 +94,7 @@ function encodePack(entries: readonly Entry[]): Uint8Array {
   return bytes;
 }
 
-function decodePack(bytes: Uint8Array): Entry[] | undefined {
+function decodePack(bytes: Uint8Array): EncodedRow[] | undefined {
   if (compare(bytes.subarray(0, MAGIC.length), MAGIC) !== 0) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   let end = MAGIC.length;
@@ -103,10 +103,10 @@ function decodePack(bytes: Uint8Array): Entry[] | undefined {
     end = start > bytes.length ? start : start + view.getUint32(end);
     return bytes.subarray(start, end);
   };
-  const entries: Entry[] = [];
-  do entries.push([field(), field()]);
+  const rows: EncodedRow[] = [];
+  do rows.push([field(), field()]);
   while (end < bytes.length);
-  return end === bytes.length ? entries : undefined;
+  return end === bytes.length ? rows : undefined;
 }
 
 /** Orders bytes as SQLite orders blobs. */

@@ -7,7 +7,8 @@
 import { ConclaveError } from "../../rules/errors.js";
 import { errorFields } from "../../rules/log/line.js";
 import type { Log } from "../../rules/log/log.js";
-import type { Change, Database, Host, Lookup, Row } from "../host/host.js";
+import type { Change, Database, Decide, Host, Key, Row } from "../host/host.js";
+import { rowAt, rowsWithPrefix } from "../host/lookups.js";
 import type { Bytes } from "../../rules/content/cipher.js";
 
 /** Beyond either limit, the files that were used least recently are evicted. */
@@ -15,25 +16,50 @@ export const CACHE_MAX = { bytes: 256 << 20, files: 1_000 };
 
 const TABLE = "files";
 /** A Durable Object refuses a row of 2 MB. */
-const ROW_BYTES = 1 << 20;
-const INDEX: Lookup = [TABLE, "at", ["index"], 1];
+const PIECE_BYTES = 1 << 20;
 
-/** The index lists these, the least recently used first. */
-type Entry = readonly [digest: string, bytes: number];
+/** One row lists the cached files, the least recently used first. */
+const INDEX_KEY: Key = ["index"];
+/** A file is stored in numbered pieces, one to a row. */
+const filePrefix = (digest: string): Key => [digest];
+const pieceKey = (digest: string, number: number): Key => [digest, number];
+
+interface CachedFile {
+  readonly digest: string;
+  readonly bytes: number;
+}
+
+/** The index as it is stored, in JSON. */
+type StoredIndex = readonly (readonly [digest: string, bytes: number])[];
 
 /** The name of the database of a store's files. */
 export const cacheDatabase = (store: string): string => `${store} files`;
 
-const rowNumbers = (bytes: number): number[] => [...Array(Math.ceil(bytes / ROW_BYTES)).keys()];
+const pieceCount = (bytes: number): number => Math.ceil(bytes / PIECE_BYTES);
 
-const readIndex = ([row]: readonly Row[] = []): Entry[] =>
-  row === undefined ? [] : (JSON.parse(new TextDecoder().decode(row[1] as Bytes)) as Entry[]);
+function readIndex([row]: readonly Row[] = []): CachedFile[] {
+  if (row === undefined) return [];
+  const [, json] = row;
+  const stored = JSON.parse(new TextDecoder().decode(json as Bytes)) as StoredIndex;
+  return stored.map(([digest, bytes]) => ({ digest, bytes }));
+}
 
-const writeIndex = (entries: readonly Entry[]): Change => [
-  TABLE,
-  INDEX[2],
-  new TextEncoder().encode(JSON.stringify(entries)),
-];
+function writeIndex(files: readonly CachedFile[]): Change {
+  const stored: StoredIndex = files.map(({ digest, bytes }) => [digest, bytes]);
+  return [TABLE, INDEX_KEY, new TextEncoder().encode(JSON.stringify(stored))];
+}
+
+function writePieces(digest: string, sealed: Bytes): Change[] {
+  return Array.from({ length: pieceCount(sealed.length) }, (_, number) => {
+    // A view would make IndexedDB store its whole buffer.
+    const piece = sealed.slice(number * PIECE_BYTES, (number + 1) * PIECE_BYTES);
+    return [TABLE, pieceKey(digest, number), piece];
+  });
+}
+
+function deletePieces({ digest, bytes }: CachedFile): Change[] {
+  return Array.from({ length: pieceCount(bytes) }, (_, number) => [TABLE, pieceKey(digest, number)]);
+}
 
 export class FileCache {
   readonly #host: Host;
@@ -53,15 +79,15 @@ export class FileCache {
   /** Returns the bytes that were cached under `digest`, if they have this length. */
   async read(digest: string, length: number): Promise<Bytes | undefined> {
     let found: Bytes | undefined;
-    const rows: Lookup = [TABLE, "below", [digest], rowNumbers(length).length];
-    await this.#use(false, (database) =>
-      database.transact(true, [TABLE], [INDEX, rows], ([index, pieces = []]) => {
-        const entries = readIndex(index);
-        const entry = entries.find(([cached, bytes]) => cached === digest && bytes === length);
-        if (entry === undefined) return [];
+    const lookups = [rowAt(TABLE, INDEX_KEY), rowsWithPrefix(TABLE, filePrefix(digest), pieceCount(length))];
+    await this.#use({ creates: false }, (database) =>
+      database.transact(true, [TABLE], lookups, ([index, pieces = []]) => {
+        const files = readIndex(index);
+        const file = files.find((cached) => cached.digest === digest && cached.bytes === length);
+        if (file === undefined) return [];
         found = new Uint8Array(length);
-        for (const [number, [, piece]] of pieces.entries()) found.set(piece as Bytes, number * ROW_BYTES);
-        return entry === entries.at(-1) ? [] : [writeIndex([...entries.filter((other) => other !== entry), entry])];
+        for (const [number, [, piece]] of pieces.entries()) found.set(piece as Bytes, number * PIECE_BYTES);
+        return file === files.at(-1) ? [] : [writeIndex([...files.filter((other) => other !== file), file])];
       }),
     );
     return found;
@@ -73,24 +99,28 @@ export class FileCache {
     const { usage, quota } = await this.#host.usage(this.#store).catch(() => ({ usage: null, quota: null }));
     // The store shares this quota, and cannot work without room.
     if ((usage ?? 0) + sealed.length > (quota ?? Infinity) / 2) return;
-    const decide = ([index]: readonly (readonly Row[])[]): Change[] => {
-      const entries = [...readIndex(index).filter(([cached]) => cached !== digest), [digest, sealed.length] as const];
-      const changes = rowNumbers(sealed.length).map(
-        // A view would make IndexedDB store its whole buffer.
-        (number): Change => [TABLE, [digest, number], sealed.slice(number * ROW_BYTES, (number + 1) * ROW_BYTES)],
-      );
-      let total = entries.reduce((sum, [, bytes]) => sum + bytes, 0);
-      while (total > this.#max.bytes || entries.length > this.#max.files) {
-        const [oldest, bytes] = entries.shift() as Entry;
-        changes.push(...rowNumbers(bytes).map((number): Change => [TABLE, [oldest, number]]));
-        total -= bytes;
+    const decide: Decide = ([index]) => {
+      const files = readIndex(index).filter((cached) => cached.digest !== digest);
+      files.push({ digest, bytes: sealed.length });
+      const changes = writePieces(digest, sealed);
+      let total = files.reduce((sum, { bytes }) => sum + bytes, 0);
+      while (total > this.#max.bytes || files.length > this.#max.files) {
+        const oldest = files.shift() as CachedFile;
+        changes.push(...deletePieces(oldest));
+        total -= oldest.bytes;
       }
-      return [...changes, writeIndex(entries)];
+      return [...changes, writeIndex(files)];
     };
-    await this.#use(true, (database) => database.transact(true, [TABLE], [INDEX], decide), signal);
+    await this.#use({ creates: true, signal }, (database) =>
+      database.transact(true, [TABLE], [rowAt(TABLE, INDEX_KEY)], decide),
+    );
   }
 
-  #use(creates: boolean, work: (database: Database) => Promise<void>, signal?: AbortSignal): Promise<unknown> {
+  /** Runs `work` on the cache's database, after this tab's earlier work. Never rejects. */
+  #use(
+    { creates, signal }: { creates: boolean; signal?: AbortSignal },
+    work: (database: Database) => Promise<void>,
+  ): Promise<unknown> {
     const name = cacheDatabase(this.#store);
     const run = async (): Promise<void> => {
       // The endpoint may have closed, and its store may have been deleted since.

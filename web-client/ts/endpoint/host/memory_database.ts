@@ -1,5 +1,6 @@
 /** A database in sorted arrays. It has the snapshot of a store that is open for reading only. */
 import type { Change, Database, Decide, Key, Lookup, Row } from "./host.js";
+import { rowsWithPrefix } from "./lookups.js";
 
 /** The highest limit that IndexedDB takes. */
 const ALL_ROWS = 2 ** 32 - 1;
@@ -38,7 +39,7 @@ export class MemoryDatabase implements Database {
     const copy = new MemoryDatabase();
     const { tables } = original;
     copy.#version = original.version;
-    const lookups = tables.map((table): Lookup => [table, "below", [], ALL_ROWS]);
+    const lookups = tables.map((table) => rowsWithPrefix(table, [], ALL_ROWS));
     await original.transact(false, tables, lookups, (found) => {
       // Hosts agree only on the order of ASCII.
       const sorted = found.map((rows) => [...rows].sort(([one], [other]) => compareKeys(one, other)));

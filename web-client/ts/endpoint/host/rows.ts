@@ -1,5 +1,6 @@
 /** Reads and writes rows without the wasm module. */
 import type { Database, Databases, Decide, Key, Lookup, Row } from "./host.js";
+import { rowAt } from "./lookups.js";
 
 export async function readRows(database: Database, lookup: Lookup): Promise<readonly Row[]> {
   let rows: readonly Row[] = [];
@@ -25,13 +26,10 @@ export function singleRow(databases: Databases, name: string, table: string, key
     );
   return {
     read: () =>
-      withDatabase(
-        databases.existing(name),
-        async (database) => (await readRows(database, [table, "at", key, 1]))[0]?.[1],
-      ),
+      withDatabase(databases.existing(name), async (database) => (await readRows(database, rowAt(table, key)))[0]?.[1]),
     write: (value: unknown) => change([], () => [[table, key, value]]),
     /** Keeps a value that is already there. */
     writeFirst: (value: unknown) =>
-      change([[table, "at", key, 1]], ([found]) => (found?.[0]?.[1] ? [] : [[table, key, value]])),
+      change([rowAt(table, key)], ([found]) => (found?.[0]?.[1] ? [] : [[table, key, value]])),
   };
 }

@@ -15,7 +15,8 @@ export const createTable = (table: string): string =>
 export function readTable(run: RunSql, [table, kind, key, limit, before]: Lookup): Row[] {
   if (kind === "at")
     return run(`SELECT value FROM ${quoted(table)} WHERE key = ?`, encodeKey(key)).map(({ value }) => [key, value]);
-  const [comparison, end] = kind === "below" ? [">=", beyond(key)] : [">", before ? encodeKey(before) : beyond([])];
+  const comparison = kind === "below" ? ">=" : ">";
+  const end = kind === "below" ? beyond(key) : before ? encodeKey(before) : beyond([]);
   // Some runtimes bind an empty blob as NULL.
   const range = `SELECT key, value FROM ${quoted(table)} WHERE key ${comparison} ifnull(?, x'') AND key < ? ORDER BY key LIMIT ?`;
   return run(range, encodeKey(key), end, limit).map((row) => [decodeKey(row["key"]), row["value"]]);

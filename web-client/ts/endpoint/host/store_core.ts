@@ -9,7 +9,8 @@ import { databases, isPlatform } from "./select.js";
  * reset stops in the middle of a call, and a shared instance would then hang for all its neighbours.
  */
 export async function loadStoreCore(host: Host, wasm: WasmSource | undefined): Promise<Core> {
-  const [core, ofCore] = isPlatform(host) ? [await loadCore(wasm), databases] : [await startCore(wasm), host];
-  core.use_databases(ofCore);
+  const isShared = isPlatform(host);
+  const core = await (isShared ? loadCore(wasm) : startCore(wasm));
+  core.use_databases(isShared ? databases : host);
   return core;
 }

@@ -1,6 +1,7 @@
 /** Reads and writes the rows of `Endpoint.values`. They are local values of the store, so they move and are deleted with it. */
 import { ConclaveError } from "../../rules/errors.js";
 import type { Change, Database, Key, Lookup, Row } from "../host/host.js";
+import { rowAt, rowsAfter } from "../host/lookups.js";
 
 /** The bytes of all values' keys and values, unless the host has a quota of its own. */
 const VALUES_BYTES_MAX = 256 << 20;
@@ -12,7 +13,7 @@ export const PAGE_ROWS_MAX = 64;
 export const TABLE = "local";
 const SCOPE = "note";
 /** The row that counts the bytes, in decimal digits. */
-const USED: Lookup = [TABLE, "at", ["note-bytes"], 1];
+const USED_KEY = ["note-bytes"];
 
 /** In place of the expected value: write whatever is stored. It is not JSON, so no value has it. */
 export const ANY = "*";
@@ -20,11 +21,17 @@ export const ANY = "*";
 /** A key, and its value as JSON text. An absent value has the empty text. */
 export type RawValue = readonly [key: string, json: string];
 
-const at = (key: string): Lookup => [TABLE, "at", [SCOPE, key], 1];
+const at = (key: string): Lookup => rowAt(TABLE, [SCOPE, key]);
 const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
 const textOf = (row: Row | undefined): string => new TextDecoder().decode(row?.[1] as Uint8Array | undefined);
 const sizeOf = (key: string, json: string): number => (json ? bytesOf(key + json).length : 0);
 const changeOf = ([key, json]: RawValue): Change => [TABLE, [SCOPE, key], json ? bytesOf(json) : undefined];
+
+/** Reads the count of bytes, and then the row that each write replaces. */
+const lookupsFor = (writes: readonly RawValue[]): Lookup[] => [
+  rowAt(TABLE, USED_KEY),
+  ...writes.map(([key]) => at(key)),
+];
 
 /** `found` has the row that each write replaces. */
 const growthOf = (writes: readonly RawValue[], found: readonly (readonly Row[])[]): number =>
@@ -55,7 +62,7 @@ export async function listValues(
   const count = limit < PAGE_ROWS_MAX ? Math.max(Math.floor(limit), 1) : PAGE_ROWS_MAX;
   // IndexedDB refuses a range that ends before it begins.
   const end = after === "" || after.startsWith(prefix) ? endOf(prefix) : undefined;
-  const following: Lookup = [TABLE, "after", [SCOPE, after || prefix], count, end];
+  const following = rowsAfter(TABLE, [SCOPE, after || prefix], count, end);
   let rows: Row[] = [];
   await database.transact(false, [TABLE], after ? [following] : [at(prefix), following], (found) => {
     rows = found.flat().filter(([[scope, key]]) => scope === SCOPE && String(key).startsWith(prefix));
@@ -81,7 +88,7 @@ export async function writeValue(
   const writes = [[key, json] as const, ...others];
   let before = "";
   let after = "";
-  await database.transact(true, [TABLE], [USED, ...writes.map(([key]) => at(key))], ([used, ...found]): Change[] => {
+  await database.transact(true, [TABLE], lookupsFor(writes), ([used, ...found]): Change[] => {
     before = after = textOf(found[0]?.[0]);
     if (before === json || (expected !== ANY && expected !== before)) return [];
     const growth = growthOf(writes, found);
@@ -92,7 +99,7 @@ export async function writeValue(
     }
     after = json;
     const changes = writes.map(changeOf);
-    return storeBytes ? changes : [...changes, [TABLE, USED[2], bytesOf(String(total))]];
+    return storeBytes ? changes : [...changes, [TABLE, USED_KEY, bytesOf(String(total))]];
   });
   return [before, after];
 }
@@ -109,9 +116,9 @@ export function writeValues(
   isCounted: boolean,
 ): Promise<void> {
   const writes = [...new Map(given)];
-  return database.transact(true, [TABLE], [USED, ...writes.map(([key]) => at(key))], ([used, ...found]): Change[] => {
+  return database.transact(true, [TABLE], lookupsFor(writes), ([used, ...found]): Change[] => {
     const growth = isCounted ? growthOf(writes, found) : 0;
-    const counter: Change = [TABLE, USED[2], bytesOf(String(Number(textOf(used?.[0])) + growth))];
+    const counter: Change = [TABLE, USED_KEY, bytesOf(String(Number(textOf(used?.[0])) + growth))];
     return [...writes.map(changeOf), [TABLE, key, bytesOf(text)], ...(growth === 0 ? [] : [counter])];
   });
 }

@@ -78,6 +78,15 @@ export function connectEarly(url: string, signal: AbortSignal): () => WebSocket 
   return take;
 }
 
+type Phase =
+  /** The handshake is not complete. Messages wait. */
+  | "connecting"
+  /** The handshake is complete, but a proxy may have made it: the deployment has sent nothing yet. */
+  | "open"
+  /** The deployment has sent a valid frame. */
+  | "working"
+  | "closed";
+
 /**
  * Opens a WebSocket at `url`. Calls `onVerdict` with true if the first frame shows that both sides understand each other, and
  * with false after anything else. Such a failure never counts as the deployment's answer. `early` is a socket from {@link connectEarly}.
@@ -106,15 +115,15 @@ export function carryBySocket(
   }
   socket.binaryType = "arraybuffer";
   const waiting: Uint8Array<ArrayBuffer>[] = [];
-  let isOver = false;
+  let phase: Phase = "connecting";
   const close = () => {
-    isOver = true;
+    phase = "closed";
     clearTimeout(start);
     calls.close();
     socket.close();
   };
   const end = (end: End) => {
-    if (isOver) return;
+    if (phase === "closed") return;
     close();
     sink({ end });
   };
@@ -127,15 +136,15 @@ export function carryBySocket(
     end(localEnd("unavailable", "the WebSocket did not open in time"));
   }, START_MS);
 
-  let hasBegun = false;
-  let isOpen = false;
   const flush = () => {
-    const mustWait =
-      !hasBegun && socket.protocol === CALLS_SUBPROTOCOL && waiting.some(({ length }) => length > EARLY_BYTES_MAX);
-    if (isOpen && !mustWait) for (const bytes of waiting.splice(0)) socket.send(bytes);
+    const maySendEarly =
+      socket.protocol !== CALLS_SUBPROTOCOL || waiting.every(({ length }) => length <= EARLY_BYTES_MAX);
+    if (phase === "working" || (phase === "open" && maySendEarly))
+      for (const bytes of waiting.splice(0)) socket.send(bytes);
   };
   const onOpen = () => {
-    isOpen = true;
+    if (phase !== "connecting") return;
+    phase = "open";
     if (socket.protocol === CALLS_SUBPROTOCOL) socket.send(withHead(fieldsOf({ token, proof })));
     // This deployment needs the proof in the handshake.
     else if (early !== undefined) return end(REOPEN);
@@ -144,17 +153,17 @@ export function carryBySocket(
   if (early !== undefined && early.readyState === WebSocket.OPEN) onOpen();
   else socket.addEventListener("open", onOpen);
   socket.addEventListener("message", ({ data }: MessageEvent<unknown>) => {
-    if (isOver) return;
+    if (phase === "closed") return;
     const bytes = isArrayBuffer(data) ? new Uint8Array(data) : new Uint8Array();
     const carriesCalls = socket.protocol === CALLS_SUBPROTOCOL;
     const arrival = carriesCalls && calls.receive(bytes) ? undefined : singleFrame(bytes);
-    if (!hasBegun) {
+    if (phase !== "working") {
       const problem = arrival && problemAtStart(arrival, carriesCalls);
       if (problem !== undefined) {
         onVerdict(false);
         return end(problem);
       }
-      hasBegun = true;
+      phase = "working";
       clearTimeout(start);
       flush();
       onVerdict(true);
@@ -165,8 +174,8 @@ export function carryBySocket(
   });
   socket.addEventListener("close", ({ code }) => {
     // Proxies use these close codes too. The deployment sends at least one frame before it closes.
-    const serverCode = hasBegun ? CODES[code - CLOSE_CODE_BASE] : undefined;
-    if (!isOver && !hasBegun) onVerdict(false);
+    const serverCode = phase === "working" ? CODES[code - CLOSE_CODE_BASE] : undefined;
+    if (phase === "connecting" || phase === "open") onVerdict(false);
     if (serverCode === undefined) end(localEnd("unavailable", `the connection was lost (close code ${code})`));
     else end({ ...localEnd(serverCode, "the stream was closed without words"), isFromServer: true });
   });
@@ -174,7 +183,7 @@ export function carryBySocket(
     calls,
     pull: () => undefined,
     send(message) {
-      if (isOver) return;
+      if (phase === "closed") return;
       waiting.push(frame(message));
       flush();
     },

@@ -34,6 +34,14 @@ export interface Carrier {
 /** Starts a transport. It passes each arrival to `sink`, until the stream ends or is closed. */
 export type Carry = (caller: Caller, sink: (arrival: Arrival) => void) => Carrier;
 
+type Phase =
+  /** No message has arrived yet. A refused token is renewed once, and the `sent` messages are then sent again. */
+  | { readonly kind: "starting"; readonly sent: Uint8Array[]; readonly isRenewed: boolean }
+  | { readonly kind: "open" }
+  /** A probe was sent, and the stream fails unless it is answered soon. */
+  | { readonly kind: "probing" }
+  | { readonly kind: "closed" };
+
 /** An open stream with one reader. */
 export class Stream {
   readonly #credential: CredentialSource;
@@ -45,14 +53,10 @@ export class Stream {
   #reader: ((arrival: Arrival) => void) | undefined;
   #reading: Promise<Arrival> | undefined;
   #carrier: Carrier | undefined;
-  /** Messages sent before the first reply, kept to be resent after a token renewal. */
-  #unconfirmed: Uint8Array[] | undefined = [];
-  #isRenewed = false;
-  #isClosed = false;
+  #phase: Phase = { kind: "starting", sent: [], isRenewed: false };
   #cancelSilenceTimer: (() => void) | undefined;
   #silenceMs = SILENCE_DEFAULT_MS;
   #probe: Uint8Array | undefined;
-  #isProbing = false;
 
   constructor(credential: CredentialSource, proofs: ProofSource | undefined, carry: Carry, onClosed: () => void) {
     this.#credential = credential;
@@ -90,7 +94,7 @@ export class Stream {
 
   /** Sends a message on a bidirectional stream. Queues it if the stream has not started yet. */
   send(message: Uint8Array): void {
-    this.#unconfirmed?.push(message);
+    if (this.#phase.kind === "starting") this.#phase.sent.push(message);
     this.#carrier?.send(message);
   }
 
@@ -109,16 +113,16 @@ export class Stream {
    * opened: the deployment judges a caller only when a stream opens.
    */
   check(): void {
-    if (this.#isClosed || this.#isProbing || this.#unconfirmed !== undefined) return;
+    if (this.#phase.kind !== "open") return;
     if (this.#probe === undefined || this.#credential.isLogin) return this.reopen();
-    this.#isProbing = true;
+    this.#phase = { kind: "probing" };
     this.send(this.#probe);
     if (this.#reader !== undefined) this.#restartSilenceTimer();
   }
 
   /** The reader has read the probe's answer. No other message proves anything: it may have arrived before the network broke. */
   probeAnswered(): void {
-    this.#isProbing = false;
+    if (this.#phase.kind === "probing") this.#phase = { kind: "open" };
   }
 
   /** Ends the stream with `REOPEN`, so that its reader opens another. */
@@ -138,29 +142,31 @@ export class Stream {
     } catch (thrown) {
       return this.#end({ end: unexpectedEnd(thrown) });
     }
-    if (this.#isClosed) return;
+    const phase = this.#phase;
+    if (phase.kind !== "starting") return;
     const carrier = this.#carry(caller, (arrival) => {
-      if (!this.#isClosed && this.#carrier === carrier) this.#take(arrival, caller.token);
+      if (this.#phase.kind !== "closed" && this.#carrier === carrier) this.#take(arrival, caller.token);
     });
     this.#carrier = carrier;
-    for (const message of this.#unconfirmed ?? []) carrier.send(message);
+    for (const message of phase.sent) carrier.send(message);
     if (this.#reader !== undefined) carrier.pull();
   }
 
   #take(arrival: Arrival, token: string | undefined): void {
     if ("end" in arrival) {
       const end = this.#proofs?.review(arrival.end) ?? arrival.end;
-      const isRefused = end.code === "unauthenticated";
-      if (!isRefused || this.#unconfirmed === undefined || this.#isRenewed || !this.#credential.isRenewable) {
+      const phase = this.#phase;
+      const mayRenew = phase.kind === "starting" && !phase.isRenewed && this.#credential.isRenewable;
+      if (end.code !== "unauthenticated" || !mayRenew) {
         return this.#end({ end: this.#credential.review(end, this.#proofs?.sign !== undefined) });
       }
-      this.#isRenewed = true;
+      this.#phase = { ...phase, isRenewed: true };
       this.#carrier?.close();
       this.#carrier = undefined;
       void this.#start(token);
       return;
     }
-    this.#unconfirmed = undefined;
+    if (this.#phase.kind === "starting") this.#phase = { kind: "open" };
     this.#credential.accepted();
     if (this.#reader === undefined) {
       this.#waitingBytes += arrival.message.length;
@@ -174,8 +180,8 @@ export class Stream {
   }
 
   #end(arrival: Arrival): void {
-    if (this.#isClosed) return;
-    this.#isClosed = true;
+    if (this.#phase.kind === "closed") return;
+    this.#phase = { kind: "closed" };
     this.#carrier?.close();
     this.#onClosed();
     this.#arrived.push(arrival);
@@ -192,7 +198,7 @@ export class Stream {
 
   #restartSilenceTimer(): void {
     this.#cancelSilenceTimer?.();
-    const silenceMs = this.#isProbing ? PROBE_ANSWER_MS : this.#silenceMs;
+    const silenceMs = this.#phase.kind === "probing" ? PROBE_ANSWER_MS : this.#silenceMs;
     this.#cancelSilenceTimer = startTimer(() => this.#fail("the stream gave no sign of life"), silenceMs);
   }
 }

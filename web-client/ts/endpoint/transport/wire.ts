@@ -185,13 +185,13 @@ function readTable(table: Table, bytes: Uint8Array): Value {
     const absent = rule === undefined ? absentOf(kind) : rule === "repeated" ? [] : undefined;
     if (absent !== undefined) value[property] = absent;
   }
-  for (const entry of entries(bytes)) {
-    const field = fields.find(({ number }) => number === entry.number);
+  for (const raw of rawFields(bytes)) {
+    const field = fields.find(({ number }) => number === raw.number);
     if (field === undefined) continue;
     const { property, kind, rule } = field;
-    if (rule !== "repeated") value[property] = readValue(kind, entry);
+    if (rule !== "repeated") value[property] = readValue(kind, raw);
     // Keep a placeholder for an unknown case, so that the caller notices it.
-    else (value[property] as unknown[]).push(readValue(kind, entry) ?? { kind: "unknown" });
+    else (value[property] as unknown[]).push(readValue(kind, raw) ?? { kind: "unknown" });
   }
   for (const { property, number, rule } of fields) {
     if (rule === "required" && value[property] === undefined) throw new WireError(`field ${number} is missing`);
@@ -202,13 +202,13 @@ function readTable(table: Table, bytes: Uint8Array): Value {
 /** `candidates` are the cases whose paths match the `depth` enclosing fields. */
 function readUnion(candidates: ReturnType<typeof casesOf>, bytes: Uint8Array, depth = 0): Value | undefined {
   let value: Value | undefined;
-  for (const entry of entries(bytes)) {
-    const cases = candidates.filter(({ path }) => path[depth] === entry.number);
+  for (const raw of rawFields(bytes)) {
+    const cases = candidates.filter(({ path }) => path[depth] === raw.number);
     if (cases[0] === undefined) continue;
     const { name, path, holds, as = "value" } = cases[0];
-    if (path.length > depth + 1) value = readUnion(cases, delimitedOf(entry), depth + 1);
-    else if (typeof holds === "string") value = { kind: name, [as]: readValue(holds, entry) };
-    else value = { kind: name, ...(decode(holds, delimitedOf(entry)) as Value | undefined) };
+    if (path.length > depth + 1) value = readUnion(cases, delimitedOf(raw), depth + 1);
+    else if (typeof holds === "string") value = { kind: name, [as]: readValue(holds, raw) };
+    else value = { kind: name, ...(decode(holds, delimitedOf(raw)) as Value | undefined) };
   }
   return value;
 }
@@ -225,31 +225,31 @@ function absentOf(kind: Kind): unknown {
 
 const nameOf = ({ names }: Enum, number: number): string | number => names[number] ?? number;
 
-function readValue(kind: Kind, entry: Entry): unknown {
+function readValue(kind: Kind, raw: RawField): unknown {
   if (typeof kind === "object") {
-    if ("names" in kind) return nameOf(kind, Number(BigInt.asIntN(32, varintOf(entry))));
-    if ("only" in kind) return readTable(tableOf(kind), delimitedOf(entry))["only"];
-    return decode(kind, delimitedOf(entry));
+    if ("names" in kind) return nameOf(kind, Number(BigInt.asIntN(32, varintOf(raw))));
+    if ("only" in kind) return readTable(tableOf(kind), delimitedOf(raw))["only"];
+    return decode(kind, delimitedOf(raw));
   }
   switch (kind) {
     case "bool":
-      return varintOf(entry) !== 0n;
+      return varintOf(raw) !== 0n;
     case "uint32":
-      return Number(BigInt.asUintN(32, varintOf(entry)));
+      return Number(BigInt.asUintN(32, varintOf(raw)));
     case "uint64":
-      return varintOf(entry);
+      return varintOf(raw);
     case "safe": {
-      const number = Number(varintOf(entry));
+      const number = Number(varintOf(raw));
       if (!Number.isSafeInteger(number)) throw new WireError("a number is greater than 2^53 - 1");
       return number;
     }
     case "bytes":
       // Copied, because a view would keep the whole response in memory.
-      return new Uint8Array(delimitedOf(entry));
+      return new Uint8Array(delimitedOf(raw));
     case "hex":
-      return hexOf(delimitedOf(entry));
+      return hexOf(delimitedOf(raw));
     case "string":
-      return textOf(delimitedOf(entry));
+      return textOf(delimitedOf(raw));
   }
 }
 
@@ -262,22 +262,22 @@ function textOf(bytes: Uint8Array): string {
 }
 
 /** One raw field of an encoded message. */
-interface Entry {
+interface RawField {
   readonly number: number;
   readonly content: bigint | Uint8Array | undefined;
 }
 
-function varintOf({ number, content }: Entry): bigint {
+function varintOf({ number, content }: RawField): bigint {
   if (typeof content === "bigint") return content;
   throw new WireError(`field ${number} is no number`);
 }
 
-function delimitedOf({ number, content }: Entry): Uint8Array {
+function delimitedOf({ number, content }: RawField): Uint8Array {
   if (typeof content === "object") return content;
   throw new WireError(`field ${number} has no length`);
 }
 
-function* entries(bytes: Uint8Array): Generator<Entry, undefined> {
+function* rawFields(bytes: Uint8Array): Generator<RawField, undefined> {
   let at = 0;
   const varint = (): bigint => {
     let value = 0n;

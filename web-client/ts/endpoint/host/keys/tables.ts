@@ -1,5 +1,6 @@
 /** Reads and writes whole databases without knowing their tables. */
 import type { Databases, Key } from "../host.js";
+import { rowAt, rowsAfter, rowsWithPrefix } from "../lookups.js";
 import { readRows, withDatabase } from "../rows.js";
 
 /** Some rows of one table. `values[i]` belongs to `keys[i]`. */
@@ -25,7 +26,7 @@ export function readValues(
   return withDatabase(databases.existing(name), async (database) => {
     if (!database.tables.includes(table)) return database.tables.length > 0 ? [] : undefined;
     return Promise.all(
-      keys.map(async (key) => (await readRows(database, [table, "at", key, 1]))[0]?.[1] as Uint8Array | undefined),
+      keys.map(async (key) => (await readRows(database, rowAt(table, key)))[0]?.[1] as Uint8Array | undefined),
     );
   });
 }
@@ -35,7 +36,8 @@ export function readPages(databases: Databases, name: string, visit: (page: Page
   return withDatabase(databases.existing(name), async (database) => {
     for (const table of database.tables) {
       for (let after: Key | undefined = []; after !== undefined; ) {
-        const rows = await readRows(database, [table, after.length > 0 ? "after" : "below", after, PAGE_ROWS]);
+        const lookup = after.length > 0 ? rowsAfter(table, after, PAGE_ROWS) : rowsWithPrefix(table, [], PAGE_ROWS);
+        const rows = await readRows(database, lookup);
         after = rows[PAGE_ROWS - 1]?.[0];
         await visit({ table, keys: rows.map(([key]) => key), values: rows.map(([, value]) => value as Uint8Array) });
       }

@@ -67,12 +67,12 @@ interface Row {
 export type Rounds = ReadonlyMap<string, number>;
 
 /** A topic and its HMAC key, in base64url. */
-export type Listed = readonly [topic: string, key: string | undefined];
+export type TopicWithKey = readonly [topic: string, key: string | undefined];
 
 /** The topics that one update sees. */
 export interface View {
   /** Those that should have a subscription, the most important first. */
-  readonly listed: readonly Listed[];
+  readonly listed: readonly TopicWithKey[];
   /** Whether a topic would be listed if it should have a subscription. Only such a topic loses one by not being listed. */
   covers(topic: string): boolean;
   /** The stored subscriptions that the view covers. */
@@ -259,7 +259,7 @@ export class Recipient {
 
   /** Makes one call of `UpdateSubscriptions`, and keeps `rounds` current. Returns the number of topics that the backend has then. */
   async #change(
-    adds: readonly Listed[],
+    adds: readonly TopicWithKey[],
     removes: readonly string[],
     rounds: Map<string, number>,
   ): Promise<number | "full" | "dropped"> {

@@ -21,7 +21,15 @@ import type { CoreTransport } from "../core_transport.js";
 import type { EventHub } from "../event_hub.js";
 import { callPush, GET_KEY, pushError } from "./calls.js";
 import { SubscriptionEviction } from "./eviction.js";
-import { type Listed, type ReadView, Recipient, RENEW_MS, type Rounds, type Target, type View } from "./recipient.js";
+import {
+  type TopicWithKey,
+  type ReadView,
+  Recipient,
+  RENEW_MS,
+  type Rounds,
+  type Target,
+  type View,
+} from "./recipient.js";
 import { PushRows } from "./rows.js";
 
 /** The least time between two updates in the background, so that a flood of invitations shares its calls and its writes. */
@@ -138,7 +146,7 @@ export class PushReconciler {
     await this.#update(undefined, async () => {
       page = await readPage();
       // At the deployment's limit, the end of the list gets no subscriptions.
-      const listed = newestFirst(page.topics).map(({ topic, key }): Listed => [topic, key]);
+      const listed = newestFirst(page.topics).map(({ topic, key }): TopicWithKey => [topic, key]);
       const last = page.next ?? undefined;
       const covers = (topic: string): boolean => topic > after && topic <= (last ?? topic);
       return { listed, covers, stored: await this.#rows.between(after, last) };
@@ -178,7 +186,7 @@ export class PushReconciler {
     const result = this.#free.then(async () => {
       const recipient = await this.#recipient;
       await change?.(recipient);
-      let own: Listed[] = [];
+      let own: TopicWithKey[] = [];
       const readView = async (target: Target): Promise<View> => {
         const others = await more?.();
         own = await this.#listed(target);
@@ -214,10 +222,10 @@ export class PushReconciler {
     });
   }
 
-  async #listed(target: Target): Promise<Listed[]> {
+  async #listed(target: Target): Promise<TopicWithKey[]> {
     const wantsInvitations = target.kind === "browser" && target.requests;
     const lines = await this.#handle.push_topics(target.kind === "webhook", wantsInvitations);
-    return lines.map((line) => line.split(" ") as unknown as Listed);
+    return lines.map((line) => line.split(" ") as unknown as TopicWithKey);
   }
 
   #report(isEnabled: boolean, problem: ConclaveError | undefined): void {

@@ -1,6 +1,7 @@
 /** The stored rows of a `Recipient`. They are local values of the store, so they move and are deleted with it. */
 import type { Shortage } from "../../../rules/object/subscriptions.js";
-import type { Change, Database, Lookup, Row } from "../../host/host.js";
+import type { Change, Database, Row } from "../../host/host.js";
+import { rowAt, rowsAfter } from "../../host/lookups.js";
 import { readRows } from "../../host/rows.js";
 import type { Rounds, Dependencies } from "./recipient.js";
 
@@ -27,7 +28,7 @@ export class PushRows {
 
   /** `undefined` if push was never enabled. */
   async recipient(): Promise<string | undefined> {
-    const [row] = await readRows(this.#database, [TABLE, "at", RECIPIENT, 1]);
+    const [row] = await readRows(this.#database, rowAt(TABLE, RECIPIENT));
     return row && textOf(row);
   }
 
@@ -41,7 +42,7 @@ export class PushRows {
 
   readonly rounds: Dependencies["rounds"] = async (topics) => {
     let rows: Row[] = [];
-    const lookups = topics.map((topic): Lookup => [TABLE, "at", [SCOPE, topic], 1]);
+    const lookups = topics.map((topic) => rowAt(TABLE, [SCOPE, topic]));
     if (topics.length > 0)
       await this.#database.transact(false, [TABLE], lookups, (found) => void (rows = found.flat()));
     return roundsOf(rows);
@@ -49,7 +50,7 @@ export class PushRows {
 
   /** The last shortage of subscriptions that was reported. */
   async reportedShortage(): Promise<Shortage | undefined> {
-    const [row] = await readRows(this.#database, [TABLE, "at", SHORTAGE, 1]);
+    const [row] = await readRows(this.#database, rowAt(TABLE, SHORTAGE));
     return row && JSON.parse(textOf(row));
   }
 
@@ -60,7 +61,7 @@ export class PushRows {
   /** At most `count` subscriptions after a topic. After the last one, it goes on with the first. */
   async following(topic: string, count: number): Promise<Rounds> {
     const read = (after: string, end: string, limit: number) =>
-      readRows(this.#database, [TABLE, "after", [SCOPE, after], limit, [SCOPE, end]]);
+      readRows(this.#database, rowsAfter(TABLE, [SCOPE, after], limit, [SCOPE, end]));
     const rows = await read(topic, AFTER_ALL, count);
     return roundsOf(rows.length < count ? [...rows, ...(await read("", topic, count - rows.length))] : rows);
   }
@@ -70,7 +71,7 @@ export class PushRows {
     const rows: Row[] = [];
     for (;;) {
       const from = rows.at(-1)?.[0] ?? [SCOPE, after];
-      const page = await readRows(this.#database, [TABLE, "after", from, PAGE_ROWS, [SCOPE, last, 0]]);
+      const page = await readRows(this.#database, rowsAfter(TABLE, from, PAGE_ROWS, [SCOPE, last, 0]));
       rows.push(...page);
       if (page.length < PAGE_ROWS) return roundsOf(rows);
     }
