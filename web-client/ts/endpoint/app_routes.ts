@@ -1,4 +1,7 @@
-/** Calls a route of the app's own Worker with the login that the endpoint shows to its deployment. */
+/**
+ * An app's own Worker has routes that need the user's login, as the deployment does. This calls such a route with the endpoint's
+ * login.
+ */
 import { ConclaveError, invalidOptions } from "../rules/errors.js";
 import { describeError } from "../rules/util/foreign_error.js";
 import { cleartextProblem } from "./transport/cleartext.js";

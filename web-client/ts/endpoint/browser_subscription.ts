@@ -1,4 +1,7 @@
-/** The only code that makes a browser's push subscription, or compares it with an agent's store. `rules/push.ts` has the rule. */
+/**
+ * A browser has one push subscription for a service worker, and it can stop matching the one in the agent's store. This is the only
+ * code that makes the subscription, or compares the two. `rules/push.ts` has the rule.
+ */
 import { ConclaveError } from "../rules/errors.js";
 import { type SubscriptionFacts, subscriptionStep } from "../rules/push.js";
 import { toBase64url } from "../rules/util/base64url.js";

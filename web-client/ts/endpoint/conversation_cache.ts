@@ -1,8 +1,8 @@
 /**
- * Controls the engine's cache of conversations, which only an endpoint in a Durable Object has (decision 0074).
+ * An agent in a Durable Object can have more conversations than fit into memory. So its engine keeps a conversation in memory only
+ * while it has work. The others wait in the store, in a queue by due time.
  *
- * Such an endpoint loads lazily: a conversation is in memory only while it has work. The others wait in the store, in a queue by due
- * time. `src/endpoint/lazy_loading.rs` is the other side.
+ * This controls that cache; `src/endpoint/lazy_loading.rs` is the other side. Decision 0074 has the design.
  */
 import type { EndpointClient } from "./tabs/endpoint_client.js";
 

@@ -1,4 +1,7 @@
-/** Follows the events of the store's owner in one tab, for `Endpoint.events`, `Endpoint.state` and the log. */
+/**
+ * The engine may run in another tab, but every tab needs its events. This follows them in one tab, for `Endpoint.events`,
+ * `Endpoint.state` and the log.
+ */
 import type { EndpointEvent, EndpointState, PostEvent } from "../rules/events.js";
 import { logEvent } from "../rules/log/events.js";
 import { errorFields } from "../rules/log/line.js";

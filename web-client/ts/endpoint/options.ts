@@ -1,5 +1,5 @@
 /**
- * The option names of `Endpoint`'s functions. Each function runs its check before anything else.
+ * JavaScript ignores a misspelt option in silence. So each function of `Endpoint` first checks its options against the names here.
  *
  * A new option does not compile until it is listed here. A new function without a check fails `tests/clients/mistaken_options.test.mjs`.
  */

@@ -1,4 +1,7 @@
-/** Checks a target for pushes. It runs in the caller's context; `owner/push/` does the rest. */
+/**
+ * Push wakes an agent that is not running, through a browser or a webhook. This has the types of those targets, and checks one in the
+ * caller's context. `owner/push/` does the rest.
+ */
 import { optionCheck } from "../rules/util/options.js";
 import { ConclaveError, invalidOptions } from "../rules/errors.js";
 import { BrowserSubscription } from "./browser_subscription.js";

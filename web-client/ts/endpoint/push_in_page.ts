@@ -1,4 +1,7 @@
-/** What every endpoint in a page does for push, without a call from the app. */
+/**
+ * A service worker must know whether the app is open, and a browser can drop a push subscription. Every endpoint in a page sees to
+ * both here, without a call from the app.
+ */
 import type { EndpointEvent, EndpointState } from "../rules/events.js";
 import type { Log } from "../rules/log/log.js";
 import { IS_APP_OPEN } from "../rules/push.js";

@@ -1,4 +1,7 @@
-/** Small JSON values in the agent's store. The store's owner reads and writes them, in `owner/value_rows.ts`. */
+/**
+ * An app and this package need to keep small state with the agent, such as how far a person has read. `Values` stores it as JSON in
+ * the agent's store. The store's owner does the reads and writes, in `owner/value_rows.ts`.
+ */
 import { ConclaveError, invalidOptions } from "../rules/errors.js";
 import { ANY, PAGE_ROWS_MAX, type RawValue } from "./owner/value_rows.js";
 import type { EndpointClient } from "./tabs/endpoint_client.js";

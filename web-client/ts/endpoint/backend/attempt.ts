@@ -1,4 +1,7 @@
-/** The contract between `TopicReader` and its two ways to read: `streaming.ts` and `polling.ts`. */
+/**
+ * `TopicReader` retries in the same way whether it streams or polls. This is the interface between it and `streaming.ts` and
+ * `polling.ts`.
+ */
 import type { Connection } from "../transport/connection.js";
 import type { Interest } from "./interest.js";
 import type { Limits, StoredEnvelope } from "./types.js";

@@ -1,4 +1,7 @@
-/** `Backend`, the public client of the Backend API: publishes, queries and subscribes to envelopes, without the wasm module. */
+/**
+ * Some programs need only the Backend API, and no agent. `Backend` is their client: it publishes, queries and subscribes to envelopes,
+ * without the wasm module.
+ */
 import { ConclaveError, PublishError } from "../../rules/errors.js";
 import { baseAddress } from "../transport/address.js";
 import { Connection, CONNECTION } from "../transport/connection.js";

@@ -1,4 +1,7 @@
-/** Typed unary calls to the backend, with retries and with batching to fit the deployment's limits. */
+/**
+ * A call to the backend can fail for a moment, or be larger than the deployment allows. This retries unary calls, and splits them into
+ * batches that fit.
+ */
 import type { CallOptions, Connection } from "../transport/connection.js";
 import { limitDelayOf } from "../transport/details.js";
 import { delayAfter, isRetryable } from "../transport/retry.js";

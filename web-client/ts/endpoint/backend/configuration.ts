@@ -1,4 +1,4 @@
-/** Applies the defaults to a deployment's published configuration (CONF-025, CONF-071). */
+/** A deployment may omit a limit from its configuration, or report it as 0. This fills in the defaults (CONF-025, CONF-071). */
 import { ConclaveError } from "../../rules/errors.js";
 import type { Configuration, Limits } from "./types.js";
 

@@ -1,4 +1,4 @@
-/** Turns a failed call into a typed error with advice for the caller (API-224, API-284). */
+/** A gRPC status alone does not tell a caller what to do. This turns a failed call into a typed error with advice (API-224, API-284). */
 import { ConclaveError, type ErrorCode, PublishError, type PublishErrorReason } from "../../rules/errors.js";
 import { detailOf } from "../transport/details.js";
 import { isRetryable } from "../transport/retry.js";

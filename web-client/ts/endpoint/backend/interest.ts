@@ -1,4 +1,7 @@
-/** Tracks a subscription's topics and the position in each. Does no I/O. */
+/**
+ * After a lost connection, a subscription must continue each topic where it stopped. This tracks the topics and the position in each.
+ * It does no I/O.
+ */
 import type { Topic } from "./types.js";
 
 /** One topic of a subscription. */

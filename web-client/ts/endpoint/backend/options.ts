@@ -1,4 +1,4 @@
-/** The option names of `Backend`'s functions, as `../options.ts` has those of `Endpoint`. */
+/** JavaScript ignores a misspelt option in silence. So each function of `Backend` checks its options against the names here. */
 import { ConclaveError, PublishError } from "../../rules/errors.js";
 import { optionCheck } from "../../rules/util/options.js";
 import type { Backend, CallOptions, ConnectOptions } from "./backend.js";

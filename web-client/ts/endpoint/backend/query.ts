@@ -1,4 +1,4 @@
-/** Reading topics in pages (Backend API contract, section 4). */
+/** The backend answers a query one page at a time. This fetches the pages as the caller iterates (Backend API contract, section 4). */
 import { ConclaveError } from "../../rules/errors.js";
 import { CallFailure } from "../transport/status.js";
 import { bindMembers } from "../../rules/util/proxy.js";

@@ -1,4 +1,7 @@
-/** Finds out whether envelopes were stored after a publish with an unknown outcome (API-224, API-290). */
+/**
+ * When the answer to a publish is lost, the caller does not know whether its envelopes were stored. This reads their topics to find
+ * out (API-224, API-290).
+ */
 import { clientEnvelope } from "./tables.js";
 import { isKeyPackageTopic, isSignedGroupTopic, topics } from "./topics.js";
 import type { Envelope, Settlement, StoredEnvelope, Topic } from "./types.js";

@@ -1,4 +1,7 @@
-/** The public API over `TopicReader`: an async iterator with a bounded queue of envelopes (Backend API, section 5). */
+/**
+ * `TopicReader` pushes envelopes, but a caller of `Backend` wants to read them at its own pace. This is the async iterator between
+ * them, with a bounded queue (Backend API, section 5).
+ */
 import { ConclaveError } from "../../rules/errors.js";
 import type { Connection } from "../transport/connection.js";
 import { CallFailure } from "../transport/status.js";

@@ -1,4 +1,7 @@
-/** Describes the backend's messages as tables that map the field numbers in `proto/` to properties. */
+/**
+ * The package has no generated Protocol Buffers code. Instead, these tables map the field numbers in `proto/` to properties, and
+ * `transport/wire.ts` encodes and decodes by them.
+ */
 import type { Enum, Only, Table, Union } from "../transport/wire.js";
 
 const topic: Only = { only: "hex" };

@@ -1,6 +1,7 @@
 /**
- * Finds out which deployment answers at an address. Its identifier selects the store. Its Registry's key shows whether the store
- * really belongs to it. See `docs/decisions/0016-store-openings.md`.
+ * An address does not identify a deployment: one can have several addresses, and another can take its place. This finds out which
+ * deployment answers. Its identifier selects the store, and its Registry's key shows whether the store really belongs to it. See
+ * `docs/decisions/0016-store-openings.md`.
  */
 import { errorFields } from "../../rules/log/line.js";
 import { settlementOf } from "../../rules/util/settlement.js";

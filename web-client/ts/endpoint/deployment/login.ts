@@ -1,4 +1,7 @@
-/** Finds out whose device an endpoint without a name is. The answer selects the store (decision 0065). */
+/**
+ * Several people can use one browser, and each needs her own store. For an endpoint that is opened without a name, this finds out who
+ * is logged in (decision 0065).
+ */
 import { callOnce } from "../backend/calls.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import { withDeadline } from "../time/timer.js";

@@ -1,5 +1,6 @@
 /**
- * A database in a Durable Object's SQLite. Several can share one object, beside the app's own tables.
+ * An agent in a Durable Object has neither IndexedDB nor files, so its databases lie in the object's SQLite. Several can share one
+ * object, beside the app's own tables.
  *
  * A commit does not wait for the disk. The runtime holds back everything that the object sends until its earlier writes are durable.
  */

@@ -1,10 +1,10 @@
 /**
- * Stores several rows of a table in one row of SQLite, called a *pack*. See `docs/decisions/0063-an-agent-in-an-object.md`.
+ * Rows of a few KiB waste much of a Durable Object's storage: without row ids, SQLite gives each row of more than 1,000 bytes its own
+ * overflow pages of 4 KiB, and the last one stays partly empty. So this stores several rows of a table in one row of SQLite, called a
+ * *pack*. They share their pages, and a write still changes one billed row.
  *
- * Without row ids, SQLite gives each row of more than 1,000 bytes its own overflow pages of 4 KiB, and the last one stays partly empty.
- * The rows of a pack share their pages. A write still changes one billed row.
- *
- * A pack has neighbouring rows whose keys begin with the same part. Its own key is that of the row that began it.
+ * A pack has neighbouring rows whose keys begin with the same part. Its own key is that of the row that began it. See
+ * `docs/decisions/0063-an-agent-in-an-object.md`.
  */
 import { isBytes } from "../../rules/util/kinds.js";
 import type { Change, Key, Lookup, Row } from "../host/host.js";

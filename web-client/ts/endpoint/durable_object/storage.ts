@@ -1,4 +1,7 @@
-/** The parts of a Durable Object's storage that the package uses. */
+/**
+ * The types of the parts of a Durable Object's storage that the package uses. They are declared here so that the package does not
+ * depend on Cloudflare's types.
+ */
 export interface ObjectStorage {
   readonly kv: {
     get<T>(key: string): T | undefined;

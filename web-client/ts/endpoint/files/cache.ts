@@ -1,6 +1,6 @@
 /**
- * An LRU cache of the ciphertexts that an agent has attached or downloaded, in a database beside its store. A cached file needs no
- * network, and outlasts the deployment's retention. Its key is only in the post.
+ * A deployment deletes a file after some time, and a device can be offline. So an agent keeps the ciphertexts that it has attached or
+ * downloaded, in an LRU cache in a database beside its store. A file's key is only in its post.
  *
  * Every tab uses the cache without a lock. The caller checks a file's digest, and no failure here fails a transfer.
  */

@@ -1,5 +1,6 @@
 /**
- * Attaches and downloads files (decision 0064). Start at `Files.attach`.
+ * A file is too large for a post. So it is encrypted and uploaded by itself, and the post has its digest and its key. This attaches
+ * and downloads such files (decision 0064). Start at `Files.attach`.
  *
  * The calling tab encrypts and transfers, so no file crosses between tabs. Only `CreateUpload` goes through the store's owner,
  * which has the agent's proof.

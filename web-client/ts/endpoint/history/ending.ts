@@ -1,4 +1,7 @@
-/** Exports a history with the lines that say where it ends and when it existed. Start at `exportConversation`. */
+/**
+ * Signatures show that each post of an export is real, but not that later posts were left out. So this ends an export with lines in
+ * which the members sign where the history ends, and the Registry signs the time. Start at `exportConversation`.
+ */
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { Address, AgentAddress } from "../../rules/types.js";

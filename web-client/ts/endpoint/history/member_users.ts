@@ -1,4 +1,7 @@
-/** Finds the user ids for an export's header. A device's card has only the hash of its user's id. */
+/**
+ * A reader of an export wants to see users, but a device's card has only the hash of its user's id. This finds the ids for the
+ * export's header.
+ */
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";

@@ -1,5 +1,5 @@
 /**
- * Databases in IndexedDB.
+ * A browser keeps an agent's store in IndexedDB. This implements the `Database` of `host.ts` on it.
  *
  * No promise wrapper is used. One callback reads the results, decides and writes, so a transaction cannot end in between.
  *

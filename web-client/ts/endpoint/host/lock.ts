@@ -1,4 +1,7 @@
-/** Web Lock helpers. A lock is released however its tab ends, so waiting for one detects that a tab has gone. */
+/**
+ * Tabs must agree on who owns a store, and must notice when one of them dies. Web Locks do both: a lock is released however its tab
+ * ends, so waiting for one detects that the tab has gone.
+ */
 import { ConclaveError } from "../../rules/errors.js";
 import { startTimer } from "../time/timer.js";
 import { onSuspend } from "./page_lifecycle.js";

@@ -1,4 +1,7 @@
-/** A database in sorted arrays. It has the snapshot of a store that is open for reading only. */
+/**
+ * An endpoint that is open for reading only must not change its store, but its engine still writes. So it runs on a copy in this
+ * database, which keeps sorted arrays in memory.
+ */
 import type { Change, Database, Decide, Key, Lookup, Row } from "./host.js";
 import { rowsWithPrefix } from "./lookups.js";
 

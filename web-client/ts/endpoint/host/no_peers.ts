@@ -1,3 +1,4 @@
+/** Some stores are never shared, such as a Durable Object's. Their endpoint still runs the election among tabs, and wins it at once. */
 import type { Peers } from "./host.js";
 
 const nothing = (): void => undefined;

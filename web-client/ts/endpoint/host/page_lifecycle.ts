@@ -1,5 +1,6 @@
 /**
- * Reports when the browser suspends the page (`pagehide`, `freeze`) and when it resumes it (`pageshow`, `resume`).
+ * A suspended page that keeps a store's lock would block every other tab. So this reports when the browser suspends the page
+ * (`pagehide`, `freeze`) and when it resumes it (`pageshow`, `resume`).
  *
  * A suspended page keeps its locks, workers and transactions, but runs no task: no timer, no message and no event of IndexedDB. Its
  * dedicated workers stop too. So the code that acquires such a resource must release it inside the event, without waiting for

@@ -1,4 +1,4 @@
-/** Reads and writes rows without the wasm module. */
+/** Some rows are needed before the wasm module is loaded, or only by TypeScript. These functions read and write them directly. */
 import type { Database, Databases, Decide, Key, Lookup, Row } from "./host.js";
 import { rowAt } from "./lookups.js";
 

@@ -1,4 +1,4 @@
-/** Chooses the host of a store. */
+/** The same code opens a store in a browser, in a file, in memory and in a Durable Object. This chooses the host for a store. */
 import { LONE_SURROGATE } from "../../rules/content/encode.js";
 import { invalidOptions } from "../../rules/errors.js";
 import { isUrl } from "../../rules/util/kinds.js";

@@ -1,6 +1,6 @@
 /**
- * Encodes keys as bytes that sort like the keys. A number is `01` and 8 bytes, big-endian. A string is `02`, its UTF-8
- * and `00`.
+ * SQLite must order a table's rows as IndexedDB does, but it has no keys that are arrays. This encodes keys as bytes that sort like
+ * the keys. A number is `01` and 8 bytes, big-endian. A string is `02`, its UTF-8 and `00`.
  */
 import { ConclaveError } from "../../rules/errors.js";
 import { isBytes } from "../../rules/util/kinds.js";

@@ -1,4 +1,7 @@
-/** Starts the wasm module: one instance for a whole page or process (`loadCore`), or one for a single opening (`startCore`). */
+/**
+ * The protocol's rules run in a wasm module, which must be started before use. This starts one instance for a whole page or process
+ * (`loadCore`), or one for a single opening (`startCore`).
+ */
 // A static import, because service workers forbid `import()`.
 import { compileModule, mismatch, type WasmSource } from "./source.js";
 import * as core from "../../conclave_web_client.js";

@@ -1,4 +1,7 @@
-/** Converts errors to and from the plain objects that cross from the wasm module, and between tabs. */
+/**
+ * An error loses its class and its code when it crosses from the wasm module, or between tabs. This converts errors to plain objects
+ * and back.
+ */
 import { ConclaveError, type ErrorCode } from "../../rules/errors.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { isError } from "../../rules/util/kinds.js";

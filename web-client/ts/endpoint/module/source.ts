@@ -1,4 +1,7 @@
-/** Finds and compiles the wasm module. Every failure names the address that was tried. Start at `compileModule`. */
+/**
+ * Bundlers and runtimes put the wasm module in different places, and a missing module is hard to diagnose. This finds and compiles it,
+ * and every failure names the address that was tried. Start at `compileModule`.
+ */
 import { moduleAddress } from "../../module_address.js";
 import { ConclaveError } from "../../rules/errors.js";
 import { describeError, printableAddress } from "../../rules/util/foreign_error.js";

@@ -1,5 +1,6 @@
 /**
- * Where the owner of a store listens. It writes a random address to `<store>.owner`, which only this user can read.
+ * Other processes must find the socket on which a store's owner listens. The owner writes a random address to `<store>.owner`, which
+ * only this user can read.
  *
  * The socket is not beside the store, because a socket's path ends at 104 bytes. It has no fixed name, because another user
  * could take that name first.

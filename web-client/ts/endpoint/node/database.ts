@@ -1,4 +1,7 @@
-/** A database in SQLite. Each table has the columns `key` and `value`, and the values are the same bytes as in IndexedDB. */
+/**
+ * Node, Bun and Deno have no IndexedDB, so their stores are in SQLite. Each table has the columns `key` and `value`, and the values
+ * are the same bytes as in IndexedDB.
+ */
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { setImmediate } from "node:timers/promises";
 import { ConclaveError } from "../../rules/errors.js";

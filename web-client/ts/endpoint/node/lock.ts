@@ -1,6 +1,6 @@
 /**
- * The lock of a store: an exclusive transaction on a second, empty SQLite file. The operating system releases it however
- * the process ends.
+ * Only one process may run a store's endpoint, and a crash must not leave the store locked. So the lock is an exclusive transaction on
+ * a second, empty SQLite file. The operating system releases it however the process ends.
  *
  * The store itself is not locked, because a process loses its locks on a file as soon as any of its code reads that file.
  */

@@ -1,4 +1,4 @@
-/** Where a SQLite database keeps its pages: in a file, or in memory. */
+/** A SQLite database in memory is opened, replaced and closed differently from one in a file. `Medium` hides that from `database.ts`. */
 import fs from "node:fs";
 import type { DatabaseSync } from "node:sqlite";
 import { locked } from "../host/lock.js";

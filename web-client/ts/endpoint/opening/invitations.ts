@@ -1,6 +1,7 @@
 /**
- * Conversations that strangers began, and the options that decide about them. The rules are in the engine. `applyInvitationOptions`
- * runs in the caller's context, because a function cannot be passed to the worker or tab that runs the engine.
+ * Any stranger can begin a conversation with an agent, so the app decides which ones to accept. This applies its options `accept` and
+ * `known`; the rules are in the engine. `applyInvitationOptions` runs in the caller's context, because a function cannot be passed to
+ * the worker or tab that runs the engine.
  */
 import { errorFields } from "../../rules/log/line.js";
 import type { InvitationOptions, Policy } from "../deployment/open_options.js";

@@ -1,4 +1,7 @@
-/** The two ends of a move: see `Endpoint.move` and `Endpoint.arrive`. `host/keys/move.ts` copies the store. */
+/**
+ * An agent moves to another device as a file. This implements both ends, `Endpoint.move` and `Endpoint.arrive`. `host/keys/move.ts`
+ * copies the store.
+ */
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { Host } from "../host/host.js";
 import { checkPassphrase, packStore, readMovedAgent, unpackStore } from "../host/keys/move.js";

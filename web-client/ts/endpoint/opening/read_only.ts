@@ -1,5 +1,6 @@
 /**
- * Prepares an opening with `readOnly` (decision 0016). Start at `readOnlyOptions`.
+ * With `readOnly`, an app can look at a store, such as a backup, without changing it or signing anything in the agent's name. This
+ * prepares such an opening (decision 0016). Start at `readOnlyOptions`.
  *
  * The engine runs as usual, but on a snapshot of the store in memory, and with a `fetch` that sends nothing. So nothing that it writes
  * or signs can leave it. `ReadOnlyClient` refuses the app's calls that would need either.

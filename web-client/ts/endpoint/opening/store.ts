@@ -1,4 +1,7 @@
-/** Works on a store without opening an endpoint. The static methods of `Endpoint` call {@link Store}, and document each step. */
+/**
+ * Some tasks, such as deleting or inspecting a store, must work even if its endpoint cannot open. The static methods of `Endpoint`
+ * call {@link Store} for them, and document each step.
+ */
 import { checkOpenOptions, type EndpointOptions } from "../deployment/open_options.js";
 import { throwFromCore } from "../module/core_errors.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";

@@ -1,3 +1,4 @@
+/** A store is several databases, and code that deletes it must miss none. */
 import { cacheDatabase } from "../files/cache.js";
 
 /** The databases that belong to a store, in the order in which they are deleted: its kept files, itself, and its backup. */

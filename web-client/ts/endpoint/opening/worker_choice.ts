@@ -1,4 +1,4 @@
-/** Decides whether an endpoint runs in a worker, and in which one. */
+/** The engine's work would block a page, so it runs in a worker where it can. This decides whether it does, and in which worker. */
 import { errorFields } from "../../rules/log/line.js";
 import type { Log } from "../../rules/log/log.js";
 import { settlementOf } from "../../rules/util/settlement.js";

@@ -1,6 +1,6 @@
 /**
- * Queues the envelopes that the engine has not taken yet. Each topic has its own queue and the queues are served round robin, so a
- * flooded topic delays another by one envelope. Does no I/O.
+ * Envelopes can arrive faster than the engine takes them, and a flood on one topic must not starve the others. So each topic has its
+ * own queue, and the queues are served round robin. This does no I/O.
  */
 
 /** The capacity of a backlog, unless its host has little memory. */

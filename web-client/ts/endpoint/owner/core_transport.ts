@@ -1,6 +1,7 @@
 /**
- * The connection as the wasm module uses it; `src/transport/call.rs` is the other side. A call never throws: a failure is a plain
- * object. Bytes from the module are copied before a method returns, because its memory can move.
+ * The wasm module has no network of its own, so it calls the deployment through this adapter; `src/transport/call.rs` is the other
+ * side. A call never throws: a failure is a plain object. Bytes from the module are copied before a method returns, because its memory
+ * can move.
  */
 import { askForIdentifier } from "../deployment/deployment.js";
 import { callOnce, type Rpc } from "../backend/calls.js";

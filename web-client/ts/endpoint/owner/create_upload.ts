@@ -1,4 +1,7 @@
-/** Asks the deployment to allow one upload. `files/files.ts` then sends it from the calling tab. */
+/**
+ * An upload needs the deployment's permission, and only the store's owner has the agent's proof to ask for it. This asks.
+ * `files/files.ts` then sends the file from the calling tab.
+ */
 import { callOnce } from "../backend/calls.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { Connection } from "../transport/connection.js";

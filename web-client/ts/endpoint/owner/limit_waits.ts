@@ -1,4 +1,7 @@
-/** Tells the owner which of the deployment's limits the endpoint's calls wait for. Does no I/O. */
+/**
+ * A call that waits for one of the deployment's rate limits looks to an app like a call that hangs. This tracks which limits the calls
+ * wait for, so that the endpoint can report them. It does no I/O.
+ */
 import type { LimitEvent } from "../../rules/events.js";
 
 /** The calls that wait for a limit. Any object can stand for a call. */

@@ -1,6 +1,7 @@
 /**
- * Keeps the latest event for each subject. Finished subjects (a ready conversation, a certified post) are dropped, so
- * memory use depends only on the work in progress. Does no I/O.
+ * A tab that begins to watch has missed the earlier events, but needs the current state. So this keeps the latest event for each
+ * subject. Finished subjects (a ready conversation, a certified post) are dropped, so memory use depends only on the work in progress.
+ * It does no I/O.
  */
 import type { EndpointEvent, EndpointState, PostEvent } from "../../rules/events.js";
 

@@ -1,4 +1,7 @@
-/** What the owner of a store hands to the tabs. */
+/**
+ * The types of the deliveries and events that the store's owner sends to the tabs. Their content stays JSON text, so that only a tab
+ * that reads it pays for parsing.
+ */
 import type { PostEvent } from "../../rules/events.js";
 import type { LogRecord } from "../../rules/log/logger.js";
 import type { Standing } from "../../rules/types.js";

@@ -1,3 +1,4 @@
+/** A developer who gets `name-taken` needs to know which store was opened, and the engine's error does not say. */
 import { ConclaveError } from "../../rules/errors.js";
 import type { Host } from "../host/host.js";
 

@@ -1,6 +1,6 @@
 /**
- * Keeps a device among its user's active ones, which are the five that were opened last, within 30 days. A report also brings back
- * a device that a restored Registry has lost, because its proof contains its card.
+ * Only a user's active devices get posts: the five that were opened last, within 30 days. So a device tells the Registry every day
+ * that it is open. A report also brings back a device that a restored Registry has lost, because its proof contains its card.
  */
 import { ConclaveError } from "../../rules/errors.js";
 import type { Listed } from "../../rules/users/device_list.js";

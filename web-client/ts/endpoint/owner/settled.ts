@@ -1,4 +1,7 @@
-/** Waits until the endpoint has nothing left to do; `src/endpoint/settled.rs` is the other side. */
+/**
+ * A short-lived program must know when it can stop without leaving work undone. This waits until the endpoint has nothing left to do;
+ * `src/endpoint/settled.rs` is the other side.
+ */
 import { backoffMs } from "../../rules/util/time.js";
 import { sleepOrThrow } from "../time/timer.js";
 

@@ -1,4 +1,7 @@
-/** Tracks how much of the storage quota is used. Checks on opening, then after a fixed number of writes. */
+/**
+ * An agent cannot work once its storage is full, so the app needs a warning before that. This checks how much of the quota is used: on
+ * opening, and then after a fixed number of writes.
+ */
 import type { ConclaveError } from "../../rules/errors.js";
 import type { StorageUseEvent } from "../../rules/events.js";
 import type { Host } from "../host/host.js";

@@ -1,4 +1,7 @@
-/** Asks the Registry to date an export. `../history/ending.ts` puts the answer into the file. */
+/**
+ * An exporter could give its file any date, so the Registry signs the file's hash with its own time. This asks for that signature.
+ * `../history/ending.ts` puts it into the file.
+ */
 import { callOnce } from "../backend/calls.js";
 import type { Connection } from "../transport/connection.js";
 import { fromBase64url, toBase64url } from "../../rules/util/base64url.js";

@@ -1,4 +1,7 @@
-/** Gives a tab the deployment's time. Only the store's owner talks to the deployment, so the tab asks it after each connection. */
+/**
+ * A device's clock can be wrong, so this gives a tab the deployment's time. Only the store's owner talks to the deployment, so the tab
+ * asks it after each connection.
+ */
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 
 /** The deployment reports whole seconds, and late. So a smaller difference does not show that the local clock is wrong. */

@@ -1,5 +1,6 @@
 /**
- * The unanswered calls of one tab, in the order in which they were made. Every owner of the store receives them in that order.
+ * The owner of a store can go away before it answers. So a tab keeps its unanswered calls here, and sends them to each next owner in
+ * the order in which they were made.
  *
  * Nothing here awaits before it sends: promises that wait for the same event can resume in a different order than they began.
  */

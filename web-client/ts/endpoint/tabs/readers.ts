@@ -1,5 +1,6 @@
 /**
- * Decides which tab gets the endpoint's one subscription to deliveries. Runs in the owner.
+ * Several tabs may want to read an endpoint's messages, but only one may handle each. This runs in the owner, and decides which tab
+ * gets the one subscription to deliveries.
  *
  * The reader with the highest rank is active, and the others wait inside `next`. A reader that is handling a delivery stays
  * active until it asks for the next one, so two tabs never handle one message at once.

@@ -1,4 +1,7 @@
-/** Connects a tab to the engine that it runs whenever it owns the store. */
+/**
+ * Pages and workers both run the engine when they own a store. This builds the options of their `TabClient`, which itself knows
+ * nothing about opening an engine.
+ */
 import type { OpenOptions } from "../deployment/open_options.js";
 import type { Host } from "../host/host.js";
 import { type EndpointSettings, openLocalEndpoint } from "../owner/local_endpoint.js";

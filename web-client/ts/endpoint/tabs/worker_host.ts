@@ -1,6 +1,6 @@
 /**
- * Starts a worker that queues for the store on the page's behalf. The page then sends its calls to the owner like
- * any other tab.
+ * The engine's work would block a page. So this starts a worker that queues for the store on the page's behalf. The page then sends
+ * its calls to the owner like any other tab.
  */
 import type { Log } from "../../rules/log/log.js";
 import type { Level, LogRecord } from "../../rules/log/logger.js";

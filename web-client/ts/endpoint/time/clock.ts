@@ -1,4 +1,7 @@
-/** The local time and the timers that `app/` uses. The simulated year replaces their source (decision 0005). */
+/**
+ * A simulation must run a year in seconds. So `app/` takes the local time and its timers from a `Clock`, whose source the simulation
+ * replaces (decision 0005).
+ */
 import { sleepOrThrow, startTimer, type TimeLimit, withDeadline } from "./timer.js";
 
 /** Where a {@link Clock} gets its time. */

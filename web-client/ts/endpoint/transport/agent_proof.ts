@@ -1,4 +1,7 @@
-/** Supplies and renews the proof of an endpoint's agent (docs/decisions/0013). The wasm module signs it. */
+/**
+ * The deployment must know which agent makes a call. So an endpoint's calls carry a *proof*: a short-lived token that the wasm module
+ * signs with the agent's key. This caches and renews it (docs/decisions/0013).
+ */
 import { Deferred } from "../../rules/util/deferred.js";
 import { isDeviceRetired, isProofRefused } from "./details.js";
 import { CallFailure, type End } from "./status.js";

@@ -1,4 +1,7 @@
-/** Supplies and renews the bearer token, and decides which refusals of a credential can pass by themselves. */
+/**
+ * A deployment can require a bearer token, and tokens expire. This gets the token from the app and renews it, and decides which
+ * refusals can pass by themselves.
+ */
 import { describeError } from "../../rules/util/foreign_error.js";
 import { CallFailure, type End, localEnd } from "./status.js";
 

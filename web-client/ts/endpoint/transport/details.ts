@@ -1,4 +1,7 @@
-/** Reads the typed details of a status. */
+/**
+ * A status code does not say which limit or rule has refused a call, or how long to wait. This reads that from the status's typed
+ * details.
+ */
 import { decode, type Table } from "./wire.js";
 import type { End } from "./status.js";
 

@@ -1,6 +1,6 @@
 /**
- * Runs a stream over a WebSocket (docs/decisions/0012). Every message is one binary frame, and the server's last
- * message is a trailer frame. An endpoint's socket also carries head frames and calls (docs/decisions/0012).
+ * `fetch` cannot stream in both directions in a browser, so this runs a stream over a WebSocket (docs/decisions/0012). Every message
+ * is one binary frame, and the server's last message is a trailer frame. An endpoint's socket also carries head frames and calls.
  */
 import { toBase64url } from "../../rules/util/base64url.js";
 import { isArrayBuffer } from "../../rules/util/kinds.js";

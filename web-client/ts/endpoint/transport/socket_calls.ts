@@ -1,6 +1,6 @@
 /**
- * Sends unary calls on an endpoint's open WebSocket (docs/decisions/0012). An idle HTTP connection is closed after a few
- * minutes, and a new one costs two trips. `crates/grpc-web/src/socket_calls.rs` has the server's side of the limits.
+ * An idle HTTP connection is closed after a few minutes, and a new one costs two round trips. So this sends unary calls on an
+ * endpoint's open WebSocket (docs/decisions/0012). `crates/grpc-web/src/socket_calls.rs` has the server's side of the limits.
  */
 import { type Fields, GRPC_WEB, ROUTER_INSTANCE, splitHead, type UnsharedBytes, withHead } from "./frames.js";
 

@@ -1,6 +1,6 @@
 /**
- * Reads a stream's messages and final status over either transport, with a silence timeout and token renewal. Over a
- * WebSocket it can also send.
+ * A stream's connection can die in silence, and its token can be refused. `Stream` adds a timeout and token renewal to either
+ * transport, a WebSocket or a response body. Over a WebSocket it can also send.
  */
 import { startTimer } from "../time/timer.js";
 import type { ProofSource } from "./agent_proof.js";

@@ -1,6 +1,6 @@
 /**
- * Encodes and decodes the subset of Protocol Buffers that the backend uses, driven by tables that describe each
- * message.
+ * A library for Protocol Buffers would enlarge every app's download. This encodes and decodes only the subset that the backend uses,
+ * driven by tables that describe each message.
  *
  * Any bytes decode to a message or throw a {@link WireError}. Unknown fields are skipped.
  * `tests/clients/client_wire.test.mjs` checks every table against the `.proto` files.

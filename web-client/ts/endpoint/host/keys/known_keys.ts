@@ -1,4 +1,7 @@
-/** Tracks the keys that each name has shown, and computes safety numbers from them. */
+/**
+ * A dishonest Registry could give out a false key for a name. So this tracks the keys that each name has shown, reports a change, and
+ * computes the safety numbers that two people can compare.
+ */
 import type { KeyChangeEvent } from "../../../rules/events.js";
 import type { AgentAddress } from "../../../rules/types.js";
 

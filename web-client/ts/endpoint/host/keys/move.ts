@@ -1,5 +1,6 @@
 /**
- * Copies a moved store into a file (`packStore`), and creates a store from such a file (`unpackStore`).
+ * An agent can move to another device, but two copies of it must never both sign. This copies a moved store into a file (`packStore`),
+ * and creates a store from such a file (`unpackStore`).
  *
  * The running endpoint first marks its store as moved, and a marked store never opens again. Only a marked store is packed,
  * and packing changes nothing. So a file always has the agent's last signature, and a lost file can be made again.

@@ -1,5 +1,6 @@
 /**
- * Writes and reads the encrypted file of a moved agent. `docs/decisions/0025-keys.md` has the layout.
+ * The file of a moved agent contains its key and its history, so it is encrypted with a passphrase. This writes and reads that file.
+ * `docs/decisions/0025-keys.md` has the layout.
  *
  * After a header come frames, each encrypted with its number as the nonce. The first and the last frame are empty: the first
  * tests the passphrase, and the last shows that the file is complete. Each frame between them is one page of rows.

@@ -1,4 +1,4 @@
-/** Reads and writes whole databases without knowing their tables. */
+/** A move copies a whole store, whose tables only the wasm module knows. This reads and writes databases without knowing their tables. */
 import type { Databases, Key } from "../host.js";
 import { rowAt, rowsAfter, rowsWithPrefix } from "../lookups.js";
 import { readRows, withDatabase } from "../rows.js";

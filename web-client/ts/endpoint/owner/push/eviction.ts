@@ -1,5 +1,6 @@
 /**
- * Makes room for the topics that a lazy engine has loaded, when the deployment takes no more subscriptions. Start at `makeRoom`.
+ * A deployment limits an agent's push subscriptions, and an agent in a Durable Object can have more conversations than that. This
+ * evicts subscriptions to make room for the conversations that are in use. Start at `makeRoom`.
  *
  * It approximates LRU by sampling, as Redis does: of a few subscriptions, the least recently used ones go. The conversations'
  * summaries already have the times, so this needs no index, and its cost does not grow with the agent.

@@ -1,5 +1,6 @@
 /**
- * This agent's recipient at the backend (PUSH, section 5). Start at `Recipient.update`.
+ * The backend sends pushes to a *recipient*: a target, such as a webhook, and the topics that it subscribes to (PUSH, section 5). This
+ * keeps the agent's recipient up to date, although any call may fail halfway. Start at `Recipient.update`.
  *
  * Every change is stored before the call that makes it. So after a crash or a lost answer, the next update knows what the backend
  * may have, and can also remove it. Each subscription has a row of its own, so an update costs only as much as the topics that it sees.

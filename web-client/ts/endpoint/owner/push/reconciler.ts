@@ -1,6 +1,6 @@
 /**
- * A reconciliation loop: makes the deployment's push subscriptions match the topics that the engine wants pushes for, and reports
- * their state. Start at `#run`.
+ * The topics for which an agent wants pushes change with its conversations, and subscriptions expire. This reconciliation loop makes
+ * the deployment's subscriptions match the engine's topics, and reports their state. Start at `#run`.
  *
  * It runs when the topics change and when a renewal is due, and retries a failure with exponential backoff. `recipient.ts` computes
  * and sends the differences.

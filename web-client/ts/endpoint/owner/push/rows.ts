@@ -1,4 +1,7 @@
-/** The stored rows of a `Recipient`. They are local values of the store, so they move and are deleted with it. */
+/**
+ * After a restart, a `Recipient` must know what the backend has. This stores its rows. They are local values of the store, so they
+ * move and are deleted with it.
+ */
 import type { Shortage } from "../../../rules/object/subscriptions.js";
 import type { Change, Database, Row } from "../../host/host.js";
 import { rowAt, rowsAfter } from "../../host/lookups.js";

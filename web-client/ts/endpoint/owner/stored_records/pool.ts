@@ -1,4 +1,7 @@
-/** A thread pool that verifies batches of one store's records. The rules are in `engine/startup/record_batch.rs`. */
+/**
+ * Verifying the signatures of a large store's records takes long on one thread. This pool spreads batches of them over several. The
+ * rules are in `engine/startup/record_batch.rs`.
+ */
 import { errorFields } from "../../../rules/log/line.js";
 import type { Log } from "../../../rules/log/log.js";
 
