@@ -107,6 +107,16 @@ describe("the receipt store", { timeout: 16 * SOON_MS }, () => {
     assert.deepEqual((await objects.call("saved", "log")).errors, []);
   });
 
+  test("a plain object can begin to ask for approvals, and then refuses to open as a plain one, which loses nothing", async (t) => {
+    const grown = callerOf("grown");
+    const ida = await deviceOf(t, "ida");
+    assert.equal(await grown("startPlain"), "agent:grown");
+    await approve(ida, "grown", "first");
+    assert.equal(await grown("startPlain"), "wrong-store");
+    await approve(ida, "grown", "second");
+    assert.deepEqual(await grown("statuses"), ["first approved", "second approved"]);
+  });
+
   test("a receipt that the Registry could not date gets its date later", async () => {
     const clock = callerOf("clock");
     await deploy("clock", { isDatingRefused: true });

@@ -1,9 +1,9 @@
-// The background jobs around an agent's receipt store, on a storage in memory.
+// The background job that keeps an object from filling up, on a storage in memory.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { StoredLineage } from "../../target/client-package/dist/app/cloudflare/lineage.js";
-import { Upkeep } from "../../target/client-package/dist/app/cloudflare/receipts/upkeep.js";
+import { Upkeep } from "../../target/client-package/dist/app/cloudflare/upkeep.js";
 import { MemoryObjectStorage } from "../support/year/object_storage.mjs";
 
 const DAY_MS = 86_400_000;
@@ -17,8 +17,7 @@ test("a successor does not ask for a successor while its predecessor's store fil
   const reportsOnDay = async (day, name, formerly) => {
     const now = () => day * DAY_MS;
     lineage.opened(lineage.storeFor(name, formerly), now());
-    const handlers = { onError: ({ code }) => reports.push(code) };
-    await new Upkeep(storage, { address: `agent:${name}`, clock: { now } }, undefined, handlers).slice();
+    await new Upkeep(storage, { now }, ({ code }) => reports.push(code)).slice();
     return reports.splice(0);
   };
   assert.deepEqual(await reportsOnDay(1, "shop", []), ["quota-exceeded"]);

@@ -246,6 +246,7 @@ describe("erase-user", () => {
   test("nothing changes without a confirmation, or if the agent that is needed does not answer", async () => {
     const failingWith = (error) => ({
       pages: () => ({ [Symbol.asyncIterator]: () => ({ next: () => Promise.reject(error) }) }),
+      serves: async () => false,
     });
     for (const [options, message] of [
       [{ confirm: (preview) => Promise.reject(new Failure(preview)) }, /alone: 1, .* DELETED. With a team: 1/],

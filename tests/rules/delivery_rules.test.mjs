@@ -18,7 +18,9 @@ import {
   withLookup,
 } from "../../target/client-package/dist/rules/delivery/mailbox.js";
 import { obstacleTo } from "../../target/client-package/dist/rules/delivery/window.js";
-import { allowsPost, REPLY_BYTES } from "../../target/client-package/dist/rules/object/reply_budget.js";
+import { PostBudget } from "../../target/client-package/dist/app/cloudflare/approvals/post_budget.js";
+import { ReplyBudget } from "../../target/client-package/dist/app/cloudflare/reply_budget.js";
+import { REPLY_BYTES } from "../../target/client-package/dist/rules/object/reply_budget.js";
 
 const BEN = "user:ben";
 const KIM = "user:kim";
@@ -109,8 +111,13 @@ test("a mailbox without entries causes no work after its last review", () => {
   assert.equal(emptied(newMailbox(LAPTOP, "box"), 0), undefined);
 });
 
-test("a budget that is used up still pays for outcomes, but not without end", () => {
-  const allows = (bytes, kind, isOwn = false) => allowsPost({ day: 0, bytes }, { kind, isOwn }, 0);
+test("a budget that is used up still pays for outcomes, but not without end", (t) => {
+  t.mock.timers.enable({ apis: ["Date"], now: 0 });
+  const allows = (bytes, kind, isOwn = false) =>
+    new PostBudget(new ReplyBudget({ kv: { get: () => ({ day: 0, bytes }) } }, "agent:shop")).allows(
+      isOwn ? "agent:shop" : "user:dana",
+      kind,
+    );
   const { party, own } = REPLY_BYTES;
   assert.deepEqual(
     [allows(party - 1, "request"), allows(party, "request"), allows(party, "message")],

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { ConclaveError } from "../../target/client-package/dist/rules/errors.js";
 import { Bulkhead } from "../../target/client-package/dist/rules/http/bulkhead.js";
 import { failure } from "../../target/client-package/dist/rules/http/answer.js";
-import { parseAsking, partsOf } from "../../target/client-package/dist/rules/http/body.js";
+import { parseAsking, parseForm } from "../../target/client-package/dist/rules/http/body.js";
 import { parseCall, resourceOf } from "../../target/client-package/dist/rules/http/call.js";
 
 const JSON_TYPE = { "content-type": "application/json" };
@@ -68,8 +68,8 @@ test("a body that would be signed differently than it was sent is refused", () =
 test("a form has one request, and only parts that are still bytes", async () => {
   const json = new Blob(["{}"]);
   for (const parts of [{}, { request: "{}" }, { request: json, file: "text" }, { request: json, other: json }])
-    await assert.rejects(partsOf(Object.entries(parts)), { code: "invalid-options" });
-  await assert.rejects(partsOf([["request", new Blob([new Uint8Array(131_073)])]]), { code: "too-large" });
+    await assert.rejects(parseForm(Object.entries(parts)), { code: "invalid-options" });
+  await assert.rejects(parseForm([["request", new Blob([new Uint8Array(131_073)])]]), { code: "too-large" });
 });
 
 test("a refusal of the agent's own credential is not blamed on the caller, and a closed agent is worth another call", () => {

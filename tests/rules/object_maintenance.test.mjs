@@ -18,7 +18,7 @@ const START = 20_000 * DAY_MS + 1_000;
 /** An agent each of whose jobs takes two slices. */
 class Agent {
   now = START;
-  facts = { round: 1, openSince: Infinity };
+  facts = { round: 1, waitingSince: Infinity };
   state = NEVER_MAINTAINED;
 
   /** Runs the slices that are due, and returns their names. */
@@ -47,7 +47,7 @@ test("an agent without open requests sweeps daily, and scrubs after every sevent
 test("an open request causes a sweep at each full hour, and none when it is made", () => {
   const agent = new Agent();
   agent.run();
-  agent.facts.openSince = agent.now += 5 * HOUR_MS;
+  agent.facts.waitingSince = agent.now += 5 * HOUR_MS;
   assert.deepEqual(agent.run(), []);
   for (const hour of [6, 7])
     assert.deepEqual([agent.sleep().run().length, agent.now], [2, START - 1_000 + hour * HOUR_MS]);

@@ -7,7 +7,7 @@
  * @module approvals/cloudflare
  */
 export {
-  AgentObject as ApprovalAgent,
+  ApprovalAgent,
   type ApprovalCallback,
   type ApprovalOptions,
   type ApprovalResult,

@@ -18,6 +18,11 @@ import { requestOf } from "./receipts.mjs";
  *   `kept` has the keys of the approvals that name other people too.
  */
 
+/**
+ * @typedef {{ kind: "none" } | { kind: "plain" } | { kind: "approvals", own: number, shared: number }} Found
+ *   The agent that takes part: none, one behind `routeOperator`, or one behind `routeApprovals`, with its counts of the user's approvals.
+ */
+
 /** A user can register any number of devices, and a call's body has a limit. */
 const DEVICES_AT_ONCE = 250;
 
@@ -31,15 +36,14 @@ export async function eraseUser(/** @type {Context} */ context) {
   const user = `user:${id}`;
   const { devices } = await deployment.call("devices", { user: id });
   if (devices.length === 0) requireUnhashed(id);
-  const found = backendOnly ? undefined : await preview(context.agent, user, withReceipts);
-  const agent = found && context.agent;
+  /** @type {Found} */
+  const found = backendOnly ? { kind: "none" } : await preview(context.agent, user, withReceipts);
+  const agent = found.kind === "none" ? undefined : context.agent;
   await confirm(
     [
       `This erases ${quoted(user)} at ${deployment.url} for ever, and retires all of the user's devices.`,
       `Devices: ${devices.length}`,
-      found === undefined
-        ? "No agent takes part, so no conversation or receipt is erased."
-        : `Approvals of this user alone: ${found.own}, whose receipts and files ${withReceipts ? "are DELETED" : "stay"}. With a team: ${found.shared}, which stay.\nA former agent's store is deleted as a whole.`,
+      previewText(found, withReceipts),
     ].join("\n"),
     "erase",
   );
@@ -54,7 +58,7 @@ export async function eraseUser(/** @type {Context} */ context) {
       await eraseInAgent(agent, { user, devices, receipts: withReceipts }, erased);
     }
     const json = { ...erased, ...(await deployment.call("erase-user", { user: id })), hasAgent: agent !== undefined };
-    return { json, text: resultText(user, json, withReceipts) };
+    return { json, text: resultText(user, json, found, withReceipts) };
   } catch (error) {
     throw new Failure(`${messageOf(error)}\nThe user is not erased yet. Fix the cause and run this command again.`);
   }
@@ -71,19 +75,36 @@ async function* entriesTo(agent, user) {
   for await (const page of agent.pages("/receipts", { to: user }, "entries")) yield* page;
 }
 
-/** Counts the user's approvals. Returns nothing if the deployment has no agent. @param {AgentRoute} agent @param {string} user */
-async function preview(agent, user, isAgentNeeded = false) {
-  const found = { own: 0, shared: 0 };
+/** @param {AgentRoute} agent @param {string} user @param {boolean} withReceipts @returns {Promise<Found>} */
+async function preview(agent, user, withReceipts) {
+  const counts = { own: 0, shared: 0 };
+  /** @returns {never} */
+  const giveUp = (/** @type {unknown} */ error) => {
+    throw new Failure(`${messageOf(error)}\nNothing was changed. If your Worker has no agent, use --backend-only.`);
+  };
   try {
     for await (const entry of entriesTo(agent, user)) {
-      found[isOwn(entry, user) ? "own" : "shared"] += 1;
-      progress(`Found ${found.own + found.shared} approvals`);
+      counts[isOwn(entry, user) ? "own" : "shared"] += 1;
+      progress(`Found ${counts.own + counts.shared} approvals`);
     }
-    return found;
+    return { kind: "approvals", ...counts };
   } catch (error) {
-    if (error instanceof MissingRoute && !isAgentNeeded && found.own + found.shared === 0) return undefined;
-    throw new Failure(`${messageOf(error)}\nNothing was changed. If your Worker has no agent, use --backend-only.`);
+    if (!(error instanceof MissingRoute) || counts.own + counts.shared > 0) giveUp(error);
+    const kind = (await agent.serves("/erase").catch(giveUp)) ? "plain" : "none";
+    if (!withReceipts) return { kind };
+    if (kind === "none") giveUp(error);
+    throw new Failure("--receipts needs `routeApprovals`, and your Worker has `routeOperator`.\nNothing was changed.");
   }
+}
+
+/** @param {Found} found @param {boolean} withReceipts */
+function previewText(found, withReceipts) {
+  if (found.kind === "none") return "No agent takes part, so no conversation or receipt is erased.";
+  const erased =
+    found.kind === "plain"
+      ? "The agent's conversations with these devices are erased."
+      : `Approvals of this user alone: ${found.own}, whose receipts and files ${withReceipts ? "are DELETED" : "stay"}. With a team: ${found.shared}, which stay.`;
+  return `${erased}\nA former agent's store is deleted as a whole.`;
 }
 
 /** Returns the addresses of all devices, also of those that were retired before. @param {Deployment} deployment @param {string} user */
@@ -111,25 +132,28 @@ async function deleteFiles(deployment, agent, user) {
   return deleted;
 }
 
-/** Adds what the agent reports to `erased`. @param {AgentRoute} agent @param {object} call @param {Erased} erased */
+/** Adds what the agent reports to `erased`. One without approvals counts only conversations. @param {AgentRoute} agent @param {object} call @param {Erased} erased */
 async function eraseInAgent(agent, call, erased) {
   for (;;) {
     const step = await agent.post("/erase", call, "isDone");
-    for (const count of /** @type {const} */ (["withdrawn", "conversations", "receipts"])) erased[count] += step[count];
-    erased.kept = step.kept;
+    for (const count of /** @type {const} */ (["withdrawn", "conversations", "receipts"]))
+      erased[count] += step[count] ?? 0;
+    erased.kept = step.kept ?? [];
     if (step.isDone) return;
     progress(`Erased ${erased.conversations} conversations and ${erased.receipts} receipts`);
   }
 }
 
-/** @param {string} user @param {Erased & { wasSuspended: boolean, hasAgent: boolean }} erased @param {boolean} withReceipts */
+/** @param {string} user @param {Erased & { wasSuspended: boolean }} erased @param {Found} found @param {boolean} withReceipts */
 function resultText(
   user,
-  { devices, withdrawn, conversations, receipts, files, kept, wasSuspended, hasAgent },
+  { devices, withdrawn, conversations, receipts, files, kept, wasSuspended },
+  found,
   withReceipts,
 ) {
   const lines = [`The backend no longer knows ${quoted(user)}. Devices erased: ${devices}`];
-  if (!hasAgent) lines.push("No agent took part, so no conversation or receipt is erased.");
+  if (found.kind === "none") lines.push("No agent took part, so no conversation or receipt is erased.");
+  else if (found.kind === "plain") lines.push(`Conversations erased: ${conversations}`);
   else {
     lines.push(
       `Requests withdrawn: ${withdrawn}. Conversations erased: ${conversations}`,

@@ -1,4 +1,4 @@
-// Calls an app's `routeApprovals` as its operator. `docs/approvals.openapi.yaml` describes the calls.
+// Calls an app's `routeApprovals` as its operator, or its `routeOperator`, which only erases. `docs/approvals.openapi.yaml` describes the calls.
 
 import { exchange, Failure, httpFailure, secureUrl, TemporaryFailure, withRetries } from "./failure.mjs";
 import { REJECTS_TOKEN, operatorTokenFor, requireOperatorToken } from "./secrets.mjs";
@@ -9,7 +9,7 @@ import { quoted } from "./terminal.mjs";
 /** What a server answers for a path that it does not know. A single-page app answers with its page. */
 const UNKNOWN_PATH_STATUSES = [200, 404, 405];
 
-/** The server works, and does not call `routeApprovals`. */
+/** The server works, and has no route for this path. */
 export class MissingRoute extends Failure {}
 
 /** The route has read a call, and would refuse it again. */
@@ -59,6 +59,17 @@ export class AgentRoute {
     return this.#call(this.#urlOf(path), JSON.stringify(body), (answer) => answer[field] !== undefined);
   }
 
+  /** Whether the Worker serves a path that takes only POST. It changes nothing: a route checks the token, and then refuses the GET. */
+  async serves(/** @type {string} */ path) {
+    try {
+      return await this.#call(this.#urlOf(path), undefined, () => false);
+    } catch (error) {
+      if (error instanceof MissingRoute) return false;
+      if (error instanceof AgentRefusal && error.code === "unimplemented") return true;
+      throw error;
+    }
+  }
+
   #urlOf(/** @type {string} */ path) {
     return new URL(`/conclave/approvals${path}`, this.origin);
   }
@@ -86,7 +97,7 @@ export class AgentRoute {
     }
     const text =
       status === 401
-        ? `${this.origin} ${REJECTS_TOKEN}, and check that \`routeApprovals\` has an \`authenticateOperator\``
+        ? `${this.origin} ${REJECTS_TOKEN}, and check that \`routeApprovals\` or \`routeOperator\` has an \`authenticateOperator\``
         : `${this.origin} answered ${quoted(`${code}: ${message}`)}`;
     throw retryable || status === 429 ? new TemporaryFailure(text) : new AgentRefusal(text, code);
   }

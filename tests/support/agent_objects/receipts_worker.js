@@ -2,6 +2,8 @@
 // The Worker of `worker.js`, whose agents can be renamed, with the operator's routes. The operator's secret is the object's name.
 
 import { routeApprovals } from "@conclave/approvals/cloudflare";
+import { AgentObject } from "@conclave/client/cloudflare";
+import { placesOf, tablesOf } from "./places.js";
 import router, { Agent as Plain } from "./worker.js";
 
 export class Agent extends Plain {
@@ -27,6 +29,12 @@ export class Agent extends Plain {
     let hasClosed = false;
     await this.use((endpoint) => void endpoint.closed.then(() => (hasClosed = true)));
     return new Agent(this.ctx, this.env).use(() => hasClosed);
+  }
+
+  /** Opens the agent as a plain `AgentObject`, as after a deploy with that base class. Returns its address, or the error's code. */
+  startPlain() {
+    const plain = Object.assign(new AgentObject(this.ctx, this.env), { options: (name) => this.options(name) });
+    return plain.start().catch(({ code }) => code);
   }
 
   orderWithFile(to, key) {
@@ -56,18 +64,11 @@ export class Agent extends Plain {
   }
 
   tables() {
-    const rows = this.ctx.storage.sql.exec(
-      "SELECT name FROM sqlite_master WHERE type = 'table' AND name GLOB 'conclave*'",
-    );
-    return rows.toArray().map(({ name }) => name);
+    return tablesOf(this.ctx.storage);
   }
 
-  /** The tables and the keys of `kv` that contain a text. */
   placesOf(text) {
-    const { sql, kv } = this.ctx.storage;
-    const has = (cell) => (cell instanceof ArrayBuffer ? new TextDecoder().decode(cell) : String(cell)).includes(text);
-    const tables = this.tables().filter((name) => [...sql.exec(`SELECT * FROM "${name}"`).raw()].flat().some(has));
-    return [...tables, ...[...kv.list()].filter((row) => has(JSON.stringify(row))).map(([key]) => key)];
+    return placesOf(this.ctx.storage, text);
   }
 
   /** Makes the former stores 30 days older. */

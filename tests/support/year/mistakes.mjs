@@ -134,7 +134,7 @@ export const MISTAKES = {
     seed: 7,
   },
   "a-failed-handler-counts-as-done": {
-    file: "app/cloudflare/result_dispatcher.ts",
+    file: "app/cloudflare/approvals/result_dispatcher.ts",
     right: "await this.#callApp(key, asked);",
     wrong: "await this.#callApp(key, asked).catch(() => {});",
     foundBy: "onApproval gets the agent's own results",
@@ -148,7 +148,7 @@ export const MISTAKES = {
     seed: 1,
   },
   "a-late-lookup-stores-an-erased-user": {
-    file: "app/approvals/erasure.ts",
+    file: "app/cloudflare/erasure.ts",
     right: "directory.stopStoring(user, devices);",
     wrong: "",
     foundBy: "an erased user stays erased",

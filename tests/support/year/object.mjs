@@ -1,15 +1,12 @@
 // @ts-nocheck
-// Stands in for one instance of `AgentObject`, which needs Cloudflare's runtime. It wires the real parts as that class does, and never sleeps.
+// Stands in for one instance of `ApprovalAgent`, which needs Cloudflare's runtime. It hosts the real extension as `AgentObject` does, and never sleeps.
 
-import { buildApprovalParts } from "../../../target/client-package/dist/app/approvals/parts.js";
-import { partsOf } from "../../../target/client-package/dist/app/parts.js";
+import { ObjectApprovals } from "../../../target/client-package/dist/app/cloudflare/approvals/object_approvals.js";
+import { eraseUser } from "../../../target/client-package/dist/app/cloudflare/erasure.js";
 import { StoredLineage } from "../../../target/client-package/dist/app/cloudflare/lineage.js";
-import { KeptApprovals } from "../../../target/client-package/dist/app/cloudflare/receipts/kept_approvals.js";
-import { OperatorCalls } from "../../../target/client-package/dist/app/cloudflare/receipts/operator_calls.js";
-import { ReceiptStore } from "../../../target/client-package/dist/app/cloudflare/receipts/receipt_store.js";
-import { Upkeep } from "../../../target/client-package/dist/app/cloudflare/receipts/upkeep.js";
 import { ReplyBudget } from "../../../target/client-package/dist/app/cloudflare/reply_budget.js";
-import { ResultDispatcher } from "../../../target/client-package/dist/app/cloudflare/result_dispatcher.js";
+import { Upkeep } from "../../../target/client-package/dist/app/cloudflare/upkeep.js";
+import { partsOf } from "../../../target/client-package/dist/app/parts.js";
 import { Server } from "../../../target/client-package/dist/app/serve/server.js";
 import { firstTime } from "../../../target/client-package/dist/app/tables/table.js";
 import { ObjectDatabase } from "../../../target/client-package/dist/endpoint/durable_object/database.js";
@@ -20,8 +17,6 @@ export class SimulatedObject {
   #storage;
   #endpoint;
   #database;
-  #upkeep;
-  #results;
   /** Resolves when the receipt store has changed. */
   #committed = Promise.withResolvers();
 
@@ -34,21 +29,40 @@ export class SimulatedObject {
     const agent = lineage.storeFor(name, formerly);
     this.#database = `${agent.prefix}agent`;
 
-    const host = { use: async (action) => action(endpoint), agent: async () => lineage.current };
-    const kept = new KeptApprovals(new ReceiptStore(storage), host);
-    this.operatorCalls = new OperatorCalls(storage, host, () => formerly);
+    const host = {
+      storage,
+      use: async (action) => action((await opened).extension),
+      agent: async () => lineage.current,
+      erase: async (erasure) => eraseUser(storage, await opened, erasure),
+      report: app.onError,
+    };
+    const approvals = new ObjectApprovals(host, app);
+    const { operator } = approvals;
+    this.operatorCalls = {
+      copy: operator.copy.bind(operator),
+      restore: operator.restore.bind(operator),
+      erase: host.erase,
+    };
     lineage.opened(agent, endpoint.clock.now());
     storage.onCommit = () => {
       this.#committed.resolve();
       process.noteWrite();
     };
 
-    const replies = new ReplyBudget(storage, endpoint.address);
-    buildApprovalParts(endpoint, { keeper: kept, budget: replies, onError: app.onError }).start();
-    this.#upkeep = new Upkeep(storage, endpoint, kept, app);
-    this.#results = new ResultDispatcher(endpoint, kept, app, (work) => work());
-    const server = new Server(partsOf(endpoint), app.onMessage, { replies });
-    for (const loop of [server.run(), this.#handOverResults(), this.#keepUp(process)]) loop.catch(app.onFailure);
+    const budget = new ReplyBudget(storage, endpoint.address);
+    const former = formerly.map((one) => `agent:${one}`);
+    const opened = approvals
+      .open({ endpoint, former, isUpgrade: false, budget, runExclusive: (work) => work() })
+      .then((extension) => ({ parts: partsOf(endpoint), budget, extension }));
+    opened.then((agent) => this.#run(agent, process, app)).catch(app.onFailure);
+  }
+
+  #run({ parts, budget, extension }, process, app) {
+    extension.start();
+    const server = new Server(parts, app.onMessage, { replies: budget });
+    const jobs = [extension.upkeep, new Upkeep(this.#storage, parts.endpoint.clock, app.onError)];
+    for (const loop of [server.run(), this.#handOverResults(extension.queue), this.#keepUp(jobs, process)])
+      loop.catch(app.onFailure);
   }
 
   /** The simulated engine has its values outside the storage. Call this before a successor starts, which must delete them. */
@@ -61,18 +75,18 @@ export class SimulatedObject {
     );
   }
 
-  async #handOverResults() {
+  async #handOverResults(results) {
     for (;;) {
-      await this.#results.handleAll();
-      await this.#until(await firstTime(this.#endpoint, INDEX.handOver), this.#results.arrival());
+      await results.handleAll();
+      await this.#until(await firstTime(this.#endpoint, INDEX.handOver), results.arrival());
     }
   }
 
-  async #keepUp(process) {
+  async #keepUp(jobs, process) {
     while (process.isRunning) {
       this.#committed = Promise.withResolvers();
-      if (this.#upkeep.dueAt() <= this.#endpoint.clock.now()) await this.#upkeep.slice();
-      await this.#until(this.#upkeep.dueAt(), this.#committed.promise);
+      for (const job of jobs) if (job.dueAt() <= this.#endpoint.clock.now()) await job.slice();
+      await this.#until(Math.min(...jobs.map((job) => job.dueAt())), this.#committed.promise);
     }
   }
 

@@ -1,20 +1,14 @@
 /**
- * `AgentObject`, the public base class for an agent that runs in a Cloudflare Durable Object. Start at `#answerWebhook` and `alarm`.
+ * An agent that waits for posts should cost nothing while none comes. `AgentObject` is the public base class that runs one in a
+ * Cloudflare Durable Object. Start at `#answerWebhook` and `alarm`.
  *
  * The agent is normally asleep, which means that its endpoint is closed. When a post arrives, the deployment calls a webhook, which
  * stores the topic and sets the object's alarm. The alarm, or a call of the app, creates an `AwakeAgent`. That opens the endpoint,
- * handles the waiting work, and closes it when it is idle. Decisions 0063 and 0074 give the reasons.
+ * handles the waiting work, and closes it when it is idle.
  */
 import { hasCode, invalidOptions } from "../../rules/errors.js";
 import { DurableObject } from "cloudflare:workers";
 import { errorFields, type Fields } from "../../rules/log/line.js";
-import { Filter, type ListApprovalsOptions } from "../approvals/filter.js";
-import { submitApproval, withdrawApproval } from "../approvals/request.js";
-import type { ApprovalResult, AskedApproval } from "../approvals/result.js";
-import type { WithdrawOptions } from "../approvals/owned_requests.js";
-import { buildApprovalParts } from "../approvals/parts.js";
-import type { ApprovalOptions } from "../approvals/terms.js";
-import type { Party } from "../../rules/content/statement.js";
 import wasm from "../../conclave_web_client_bg.wasm";
 import {
   createLog,
@@ -25,29 +19,27 @@ import {
   type OpenOptions,
   sleepOrThrow,
 } from "../../endpoint/index.js";
-import type { Answer } from "../../rules/http/answer.js";
-import type { Call, Role } from "../../rules/http/call.js";
+import { type Answer, answerWith } from "../../rules/http/answer.js";
+import type { Erasure } from "../../rules/http/erasure.js";
 import { nameTaken, parseFormerly } from "../../rules/object/succession.js";
-import type { AgentAddress, Message, UserAddress } from "../../rules/types.js";
+import type { AgentAddress, Message } from "../../rules/types.js";
 import { isUrl } from "../../rules/util/kinds.js";
+import { partsOf } from "../parts.js";
 import type { Reply } from "../serve/reply.js";
+import type { RunExclusive } from "../serve/server.js";
 import type { MessageContext } from "../serve/types.js";
-import { AwakeAgent } from "./awake_agent.js";
+import { AwakeAgent, type Opened } from "./awake_agent.js";
 import { awakeAgents } from "./awake_agents.js";
-import type { ApprovalCallback } from "./callbacks.js";
-import { HistoryGate } from "./history_gate.js";
-import { ALL_OWNERS, HttpApprovals } from "./http_approvals.js";
+import { eraseUser } from "./erasure.js";
+import { AGENT_EXTENSION, AGENT_HOST, type AgentExtension, type AgentHost, type OpenExtension } from "./extension.js";
 import { StoredLineage } from "./lineage.js";
 import { restartMaintenance } from "./maintenance.js";
+import { noExtension } from "./no_extension.js";
 import { PendingWebhooks } from "./pending_webhooks.js";
 import { ownBackend } from "./own_backend.js";
-import { historyOf } from "./receipts/history.js";
-import { type AgentHost, KeptApprovals } from "./receipts/kept_approvals.js";
-import { OperatorCalls } from "./receipts/operator_calls.js";
-import { ReceiptStore } from "./receipts/receipt_store.js";
-import { Upkeep } from "./receipts/upkeep.js";
 import { ReplyBudget } from "./reply_budget.js";
 import { Schedule } from "./schedule.js";
+import { Upkeep } from "./upkeep.js";
 import { parsePushed, signedBody } from "./webhook.js";
 
 const IDENTITY_KEY = "conclave.identity";
@@ -56,7 +48,7 @@ const SIGNING_KEY_BYTES = 32;
 /** The runtime ends an alarm's handler after 15 minutes. The next alarm takes over before that. */
 const ALARM_MS_MAX = 300_000;
 
-/** How often the alarm polls for due callbacks and maintenance while the agent is open. */
+/** How often the alarm polls for due maintenance and work of the extension while the agent is open. */
 const POLL_MS = 10_000;
 
 /** Stored at the first opening. */
@@ -77,8 +69,8 @@ export type AgentOptions = Omit<
 > & {
   /**
    * The names of the agents that this one succeeds, after a loss, a restore, a stolen key or a full store. It gets a new key and a
-   * new store, and inherits their receipts and used keys. Their open requests are `lost`. A former store is deleted after 30 days,
-   * and a former name never opens again. Without this option, a changed `name` is an error.
+   * new store. A former store is deleted after 30 days, and a former name never opens again.
+   * Without this option, a changed `name` is an error.
    */
   readonly formerly?: readonly string[];
 } & (
@@ -96,11 +88,12 @@ export type AgentOptions = Omit<
  *
  * **Never restore the object's storage to an earlier time:** the agent could sign two posts for one position.
  *
- * Its name is free until it registers. Under the Registry's policy `open`, another caller can take that name first, and ask your
- * users for approvals under it. So use the policy `token`, or reserve the name. If the object's storage is lost, or has gone back in
+ * Its name is free until it registers. Under the Registry's policy `open`, another caller can take that name first, and write to your
+ * users under it. So use the policy `token`, or reserve the name. If the object's storage is lost, or has gone back in
  * time, continue with a successor: a new name, and the old one in `formerly`.
  *
- * The object keeps every approval's receipt in its *receipt store*, which `conclave operate backup` copies.
+ * To ask for approvals, extend `ApprovalAgent` of `@conclave/approvals/cloudflare`. An object that has ever asked for one opens only
+ * as that class, and otherwise fails with `wrong-store`.
  *
  * Call the `protected` methods from methods of your own, and check in your Worker who may call those.
  *
@@ -115,34 +108,33 @@ export type AgentOptions = Omit<
  */
 export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   readonly #lineage = new StoredLineage(this.ctx.storage);
-  readonly #receipts = new ReceiptStore(this.ctx.storage);
-  readonly #host: AgentHost = {
-    use: (action) => this.use(action),
+  readonly #schedule = new Schedule(this.ctx.storage, () => this[AGENT_EXTENSION].dueAt());
+  #awake: AwakeAgent | undefined;
+  /** Each opening replaces it with a log on the app's `logger`. */
+  #log = createLog(undefined, this.ctx.id.name);
+
+  /** In a task of its own, so that an error in `onError` cannot stop the agent. */
+  readonly #report = (error: unknown, ids?: Fields): void =>
+    void Promise.resolve().then(() => this.onError(error, ids));
+
+  /** Not for apps. A package that extends this class builds its extension on it. See `@conclave/client/extension`. */
+  protected readonly [AGENT_HOST]: AgentHost<OpenExtension> = {
+    storage: this.ctx.storage,
+    use: (action) => this.#useOpened(({ extension }) => action(extension)),
     agent: async () => {
       if (this.#identity() !== undefined && !this.#lineage.exists) await this.use(() => undefined);
       return this.#lineage.current;
     },
+    options: async () => this.options(this.#identity()?.objectName ?? this.ctx.id.name ?? this.ctx.id.toString()),
+    erase: (erasure) => this.#useOpened((opened) => eraseUser(this.ctx.storage, opened, erasure)),
+    report: this.#report,
   };
-  readonly #kept = new KeptApprovals(this.#receipts, this.#host);
-  readonly #http = new HttpApprovals(this.ctx.storage, {
-    use: (action) => this.use(action),
-    kept: this.#kept,
-    operator: new OperatorCalls(this.ctx.storage, this.#host, () => this.#formerly),
-    approvalCallback: () => this.approvalCallback?.(),
-    onError: (error) => this.onError(error),
-  });
-  readonly #historyGate = new HistoryGate(() =>
-    this.options(this.#identity()?.objectName ?? this.ctx.id.name ?? this.ctx.id.toString()),
-  );
-  readonly #schedule = new Schedule(this.ctx.storage, () => this.#http.callbacks.dueAt);
-  #awake: AwakeAgent | undefined;
-  /** The option of the latest opening. */
-  #formerly: readonly string[] = [];
-  /** Each opening replaces it with a log on the app's `logger`. */
-  #log = createLog(undefined, this.ctx.id.name);
+
+  /** Not for apps. A package that extends this class overrides it. See `@conclave/client/extension`. */
+  protected readonly [AGENT_EXTENSION]: AgentExtension = noExtension(this.ctx.storage);
 
   /**
-   * Called at every opening and for each page of a user's history, with the name that was given to `getByName`, or else the object's id. Override it if the backend is
+   * Called at every opening, with the name that was given to `getByName`, or else the object's id. Override it if the backend is
    * not in this Worker, or to set other options.
    */
   protected options(objectName: string): AgentOptions | Promise<AgentOptions> {
@@ -166,26 +158,10 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   protected onMessage?(message: Message, context: MessageContext): Reply | Promise<Reply>;
 
   /**
-   * Handles the result of every approval that this object's code has asked for, also of one that was withdrawn or has expired. It gets
-   * none of {@link routeApprovals}. Returns a reply for the devices that were asked, if there is one.
-   *
-   * A result comes again, with `wasStored`, if this method throws or the object is reset in it. So act only once for each `key`.
-   */
-  protected onApproval?(result: ApprovalResult): Reply | Promise<Reply>;
-
-  /**
-   * Says where to tell a program that a request of {@link routeApprovals} has ended, if the request has a `state`. Called for each
-   * attempt. An attempt that fails goes to {@link AgentObject.onError}, and is repeated for about a week.
-   */
-  protected approvalCallback?(): ApprovalCallback | undefined;
-
-  /**
    * Called when an opening or a message fails, which an alarm tries again, when a reply can never be sent, when a limit keeps the
-   * agent from working, when the object is filling up, once for each approval that a former agent has left unfinished, and when it is
-   * asked for an approval, which it cannot decide. By default the error goes to the `logger` of
-   * {@link AgentObject.options}.
+   * agent from working, and when the object is filling up. By default the error goes to the `logger` of {@link AgentObject.options}.
    *
-   * `ids` name the message or the approval that has failed. Pass them on if you call `super.onError`.
+   * `ids` name what has failed, such as a message. Pass them on if you call `super.onError`.
    */
   protected onError(
     error: unknown,
@@ -200,9 +176,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    * @throws the errors of `Endpoint.open` and `Endpoint.enablePush`.
    */
   start(): Promise<AgentAddress> {
-    return this.#whenAwake((agent) =>
-      agent.use(({ endpoint, webhook }) => endpoint.enablePush(webhook).then(() => endpoint.address)),
-    );
+    return this.#useOpened(({ endpoint, webhook }) => endpoint.enablePush(webhook).then(() => endpoint.address));
   }
 
   /**
@@ -211,42 +185,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    * @throws the errors of `Endpoint.open` and of `action`.
    */
   protected use<T>(action: (endpoint: Endpoint) => T | Promise<T>): Promise<T> {
-    return this.#whenAwake((agent) => agent.use(({ endpoint }) => action(endpoint)));
-  }
-
-  /**
-   * Asks for an approval, like `requestApproval` of `@conclave/client/app`, but resolves when the request is stored. The object
-   * then sleeps, and {@link AgentObject.onApproval} gets the result. Safe to repeat.
-   *
-   * @throws the errors of `Endpoint.open` and of that function, and `resource-exhausted` if the agent has posted 16 MiB to an
-   * addressee on this day of UTC.
-   */
-  protected async requestApproval(to: Party | readonly Party[], options: ApprovalOptions): Promise<void> {
-    await this.use((endpoint) => submitApproval(endpoint, to, options));
-  }
-
-  /** Like `withdrawApproval` of `@conclave/client/app`. {@link AgentObject.onApproval} gets the result too. */
-  protected withdrawApproval(key: string, options?: WithdrawOptions): Promise<ApprovalResult> {
-    return this.use((endpoint) => withdrawApproval(endpoint, key, options));
-  }
-
-  /** Like `findApproval` of `@conclave/client/app`. It opens the agent only for an open request, so it finds receipts also if the agent cannot open. */
-  protected findApproval(key: string): Promise<AskedApproval | undefined> {
-    return this.#kept.find(["app"], key);
-  }
-
-  /**
-   * Like `listApprovals` of `@conclave/client/app`. It opens the agent only for the open requests.
-   *
-   * `includeHttp` adds the requests of {@link routeApprovals}, for an auditor. Do not act on those: their caller has chosen the input
-   * and the approvers.
-   */
-  protected async *listApprovals(
-    options: ListApprovalsOptions & { readonly includeHttp?: boolean | undefined } = {},
-  ): AsyncIterableIterator<AskedApproval> {
-    const { includeHttp, ...filter } = options;
-    for await (const [, approval] of this.#kept.list(includeHttp ? ALL_OWNERS : ["app"], new Filter(filter)))
-      if (approval !== undefined) yield approval;
+    return this.#useOpened(({ endpoint }) => action(endpoint));
   }
 
   /** Answers the deployment's webhook. Any other request changes nothing, and gets the status 401 or 404. */
@@ -259,17 +198,9 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     return (await this.#answerWebhook(request)).status;
   }
 
-  /** @internal A call that `routeApprovals` has admitted. */
-  conclaveApprovals(call: Call, body: ReadableStream | null, role: Role): Promise<Answer> {
-    return this.#http.answer(call, body, role);
-  }
-
-  /** @internal A page of the receipts of a user whom `routeApprovals` has authenticated. */
-  async conclaveHistory(user: UserAddress, after: string | undefined): Promise<Answer> {
-    const refusal = await this.#historyGate.refusal(user);
-    if (refusal !== undefined) return refusal;
-    await this.#host.agent();
-    return historyOf(this.#receipts, user, after);
+  /** @internal A call that `routeOperator` has admitted. */
+  conclaveErase(erasure: Erasure): Promise<Answer> {
+    return answerWith(() => this[AGENT_HOST].erase(erasure));
   }
 
   async #answerWebhook(request: Request): Promise<Response> {
@@ -288,7 +219,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   async alarm(): Promise<void> {
     // The app has deleted the object's storage.
     if (this.#identity() === undefined) return;
-    this.#http.callbacks.sendDue();
+    this[AGENT_EXTENSION].runDue();
     const over = new AbortController();
     const before = this.#awake;
     await this.#whenAwake(async (agent) => {
@@ -298,10 +229,14 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
         if (await agent.runMaintenance()) return this.#schedule.again();
         await Promise.race([agent.closed, sleepOrThrow(POLL_MS, over.signal)]);
         if (agent.isClosing) return agent.closed;
-        this.#http.callbacks.sendDue();
+        this[AGENT_EXTENSION].runDue();
       }
       this.#schedule.provedStable();
     }).finally(() => over.abort());
+  }
+
+  #useOpened<T>(action: (opened: Opened) => T | Promise<T>): Promise<T> {
+    return this.#whenAwake((agent) => agent.use(action));
   }
 
   /** Calls `work` with an agent that is opening or open. If one is closing, or belongs to an earlier instance, it waits for its end. */
@@ -316,10 +251,8 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   }
 
   #wake(): AwakeAgent {
-    const agent = new AwakeAgent(() => this.#open(), this.#schedule, this.ctx.storage, {
+    const agent = new AwakeAgent(this.#schedule, this.ctx.storage, {
       onMessage: (message, context) => this.onMessage?.(message, context),
-      onApproval: (result) => this.onApproval?.(result),
-      onHttpResult: (key) => this.#http.ended(key),
       onError: this.#report,
     });
     // This runs before anybody who waits for `closed`, and frees the wasm instance.
@@ -328,43 +261,37 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
       awakeAgents().delete(this.ctx.id);
     });
     awakeAgents().set(this.ctx.id, agent);
-    return (this.#awake = agent);
+    this.#awake = agent;
+    agent.start((runExclusive) => this.#open(runExclusive));
+    return agent;
   }
 
-  /** In a task of its own, so that an error in `onError` cannot stop the agent. */
-  readonly #report = (error: unknown, ids?: Fields): void =>
-    void Promise.resolve().then(() => this.onError(error, ids));
-
-  async #open() {
+  /** Builds the parts of one opening. */
+  async #open(runExclusive: RunExclusive): Promise<Opened> {
+    const { storage } = this.ctx;
     const { objectName, signingKey } = this.#identity() ?? this.#createIdentity();
-    const { formerly, ...given } = await this.options(objectName);
+    const { formerly: givenFormerly, ...given } = await this.options(objectName);
     const name = given.name ?? objectName;
     this.#log = createLog(given.logger, name);
     const isOwn = (given.url ?? given.backend ?? given.webhook) === undefined;
     const { webhook: url, ...options } = { ...given, ...(isOwn && ownBackend(this.ctx, name)) };
     if (typeof url !== "string" && !isUrl(url)) throw invalidOptions("`webhook` is not an address");
-    this.#formerly = parseFormerly(name, formerly);
-    const endpoint = await this.#openAgent(name, { ...options, wasm } as OpenOptions);
-    this.#http.opened(endpoint);
-    const handlers = { onError: this.#report, onLostOverHttp: (key: string) => this.#http.ended(key) };
-    const upkeep = new Upkeep(this.ctx.storage, endpoint, this.#kept, handlers);
-    return { endpoint, webhook: { url, signingKey }, kept: this.#kept, upkeep };
-  }
-
-  /** A successor takes its predecessor's place only when it has opened, so a mistyped name destroys nothing. */
-  async #openAgent(name: string, options: OpenOptions): Promise<Endpoint> {
-    const { storage } = this.ctx;
-    const agent = this.#lineage.storeFor(name, this.#formerly);
-    const endpoint = await openInObject(storage, options, this.#report, agent.prefix).catch((thrown: unknown) => {
-      throw hasCode(thrown, "name-taken") ? nameTaken(name, thrown) : thrown;
-    });
+    const formerly = parseFormerly(name, givenFormerly);
+    const agent = this.#lineage.storeFor(name, formerly);
+    const endpoint = await openInObject(storage, { ...options, wasm } as OpenOptions, this.#report, agent.prefix).catch(
+      (thrown: unknown) => {
+        throw hasCode(thrown, "name-taken") ? nameTaken(name, thrown) : thrown;
+      },
+    );
     try {
       const budget = new ReplyBudget(storage, endpoint.address);
-      const parts = buildApprovalParts(endpoint, { keeper: this.#kept, budget, onError: this.#report });
-      if (!this.#lineage.exists) await this.#kept.adoptAll(endpoint);
+      const former = [...new Set([...this.#lineage.former, ...formerly])].map((one): AgentAddress => `agent:${one}`);
+      const isUpgrade = !this.#lineage.exists;
+      const extension = await this[AGENT_EXTENSION].open({ endpoint, former, isUpgrade, budget, runExclusive });
+      // A successor takes its predecessor's place only when it has opened, so a mistyped name destroys nothing.
       if (this.#lineage.opened(agent, Date.now())) restartMaintenance(storage);
-      parts.start();
-      return endpoint;
+      const upkeep = new Upkeep(storage, endpoint.clock, this.#report);
+      return { endpoint, parts: partsOf(endpoint), webhook: { url, signingKey }, budget, extension, upkeep };
     } catch (thrown) {
       await endpoint.close();
       throw thrown;

@@ -1,8 +1,9 @@
 /**
- * The lifecycle of an `AgentObject`'s endpoint, from opening to closing. Start at `#run`.
+ * Cloudflare bills an object for every second in which its endpoint is open, but an agent that closes too early leaves work undone.
+ * `AwakeAgent` runs one opening, and decides when it ends. Start at `#run`.
  *
- * It opens the endpoint, and runs two loops: a `Server` for messages, and a `ResultDispatcher` for the results of approvals. After
- * an idle timeout it closes the endpoint, and tells the `Schedule` when to open it again. Each opening has a new instance.
+ * It runs two loops: a `Server` for messages, and the extension's queue. After an idle timeout it closes the endpoint, and tells the
+ * `Schedule` when to open it again. Each opening has a new instance.
  */
 import {
   sleepOrThrow,
@@ -13,23 +14,22 @@ import {
   type WebhookTarget,
 } from "../../endpoint/index.js";
 import { hasCode } from "../../rules/errors.js";
-import { errorFields } from "../../rules/log/line.js";
+import { errorFields, type Fields } from "../../rules/log/line.js";
 import { LimitReports } from "../../rules/object/limits.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
+import { Deferred } from "../../rules/util/deferred.js";
 import { settlementOf } from "../../rules/util/settlement.js";
-import { partsOf } from "../parts.js";
-import { Server } from "../serve/server.js";
+import type { ClientParts } from "../parts.js";
+import { type RunExclusive, Server } from "../serve/server.js";
 import type { MessageHandler } from "../serve/types.js";
-import { type ApprovalHandlers, ResultDispatcher } from "./result_dispatcher.js";
 import { CrashLoopGuard } from "./crash_loop_guard.js";
 import { PendingWebhooks } from "./pending_webhooks.js";
-import type { KeptApprovals } from "./receipts/kept_approvals.js";
-import type { Upkeep } from "./receipts/upkeep.js";
+import type { OpenExtension, SlicedJob } from "./extension.js";
 import { MaintenanceRunner } from "./maintenance.js";
-import { ReplyBudget } from "./reply_budget.js";
-import { RequestRefuser } from "./request_refuser.js";
+import type { ReplyBudget } from "./reply_budget.js";
 import type { Schedule } from "./schedule.js";
+import type { Upkeep } from "./upkeep.js";
 
 /** The idle timeout, counted from the last envelope. For half of this time, other members assume that the agent is awake. */
 const QUIET_MS = 10_000;
@@ -43,10 +43,13 @@ const FIRST_RETRY_MS = 60_000;
 /** Why an agent closes that gives way. That is no failure. */
 const RELOADED = /* @__PURE__ */ new Error("the Worker's code was reloaded");
 
-interface Opened {
+/** What one opening has built. The extension has not started yet. */
+export interface Opened {
   readonly endpoint: Endpoint;
+  readonly parts: ClientParts;
   readonly webhook: WebhookTarget;
-  readonly kept: KeptApprovals;
+  readonly budget: ReplyBudget;
+  readonly extension: OpenExtension;
   readonly upkeep: Upkeep;
 }
 
@@ -54,8 +57,10 @@ interface Opened {
 const cacheOf = (endpoint: Endpoint): ConversationCache => endpoint.conversationCache as ConversationCache;
 
 /** The handlers of the app's subclass. */
-export interface App extends ApprovalHandlers {
+export interface App {
   readonly onMessage: MessageHandler;
+  /** `ids` say in the log what has failed. */
+  readonly onError: (error: unknown, ids?: Fields) => void;
 }
 
 /** Ends when the endpoint closes. */
@@ -68,9 +73,11 @@ async function reportLimits(endpoint: Endpoint, app: App): Promise<void> {
 }
 
 export class AwakeAgent {
+  readonly #opening = new Deferred<Opened>();
+  readonly #opened = this.#opening.promise;
+  readonly #ending = new Deferred();
   /** Resolves when the endpoint is closed and the next alarm is set. */
-  readonly closed: Promise<void>;
-  readonly #opened: Promise<Opened>;
+  readonly closed = this.#ending.promise;
   readonly #schedule: Schedule;
   readonly #storage: ObjectStorage;
   readonly #app: App;
@@ -85,20 +92,27 @@ export class AwakeAgent {
   /** Settles when the app's latest call is over. */
   #lastHandler: Promise<unknown> = Promise.resolve();
 
-  constructor(open: () => Promise<Opened>, schedule: Schedule, storage: ObjectStorage, app: App) {
+  constructor(schedule: Schedule, storage: ObjectStorage, app: App) {
     this.#schedule = schedule;
     this.#storage = storage;
     this.#app = app;
+  }
+
+  /** Call it once. `open` gets the mutex around the app's handlers. */
+  start(open: (runExclusive: RunExclusive) => Promise<Opened>): void {
+    const schedule = this.#schedule;
     schedule.opening();
-    this.#opened = open();
-    this.closed = this.#run().then(
-      (dueAt) => schedule.closed(dueAt),
-      (error: unknown) => {
-        if (error === RELOADED) return schedule.closed(Date.now());
-        schedule.failed();
-        app.onError(error);
-      },
-    );
+    open((work) => this.#runExclusive(work)).then(this.#opening.resolve, this.#opening.reject);
+    this.#run()
+      .then(
+        (dueAt) => schedule.closed(dueAt),
+        (error: unknown) => {
+          if (error === RELOADED) return schedule.closed(Date.now());
+          schedule.failed();
+          this.#app.onError(error);
+        },
+      )
+      .then(this.#ending.resolve, this.#ending.reject);
     this.webhookArrived();
   }
 
@@ -136,18 +150,19 @@ export class AwakeAgent {
   }
 
   /** Pending webhooks go before maintenance. If the agent cannot open or subscribe, `#run` reports that. */
-  async #dueMaintenance(): Promise<MaintenanceRunner | Upkeep | undefined> {
-    const { endpoint, webhook, upkeep } = await this.#opened;
+  async #dueMaintenance(): Promise<MaintenanceRunner | SlicedJob | undefined> {
+    const opened = await this.#opened;
+    const { endpoint, webhook, upkeep, extension } = opened;
     // Expected: the failure of `enablePush`, which `#run` meets and reports too.
     await Promise.allSettled([this.#webhookFlush.idle(), endpoint.enablePush(webhook)]);
-    const maintenance = this.#maintenanceOf(endpoint);
+    const maintenance = this.#maintenanceOf(opened);
     const isDue = endpoint.state.connection.state !== "offline" && (await maintenance.dueAt()) <= Date.now();
     if (isDue) return maintenance;
-    return upkeep.dueAt() <= Date.now() ? upkeep : undefined;
+    return [extension.upkeep, upkeep].find((job) => job.dueAt() <= Date.now());
   }
 
-  #maintenanceOf(endpoint: Endpoint): MaintenanceRunner {
-    return new MaintenanceRunner(this.#storage, endpoint, cacheOf(endpoint));
+  #maintenanceOf({ endpoint, extension }: Opened): MaintenanceRunner {
+    return new MaintenanceRunner(this.#storage, cacheOf(endpoint), () => extension.waitingSince());
   }
 
   async #flushWebhooks(): Promise<void> {
@@ -172,25 +187,26 @@ export class AwakeAgent {
     let serving: Promise<void> | undefined;
     try {
       opened = await this.#opened;
-      const { endpoint, webhook } = opened;
+      const { endpoint, webhook, upkeep, extension } = opened;
       // Subscribes in the background. `#quiet` repeats the call before closing, and reports a failure.
       endpoint
         .enablePush(webhook)
         .catch((error: unknown) => endpoint.log.debug("webhook not registered", errorFields(error)));
-      const results = new ResultDispatcher(endpoint, opened.kept, app, (work) => this.#runExclusive(work));
+      extension.start();
       void reportLimits(endpoint, app);
-      const server = (this.#server = this.#serverFor(endpoint, app, closing.signal));
+      const server = (this.#server = this.#serverFor(opened, app, closing.signal));
       serving = server.run().then(() => {
         if (!closing.signal.aborted) throw new Error("the app has closed the agent's endpoint");
       });
       serving.catch((error: unknown) => closing.abort(error));
-      do await results.handleAll();
-      while (!((await this.#waitForWork(opened, results, closing.signal)) === "none" && this.#isIdle()));
+      do await extension.queue.handleAll();
+      while (!((await this.#waitForWork(opened, closing.signal)) === "none" && this.#isIdle()));
       closing.signal.throwIfAborted();
       closing.abort();
       await serving;
-      const maintenanceAt = await this.#maintenanceOf(endpoint).dueAt();
-      return Math.min(maintenanceAt, opened.upkeep.dueAt(), await results.dueAt(), await cacheOf(endpoint).unloadAll());
+      const maintenanceAt = await this.#maintenanceOf(opened).dueAt();
+      const upkeepAt = Math.min(upkeep.dueAt(), extension.upkeep.dueAt());
+      return Math.min(maintenanceAt, upkeepAt, await extension.queue.dueAt(), await cacheOf(endpoint).unloadAll());
     } finally {
       closing.abort();
       if (serving !== undefined) await settlementOf(serving);
@@ -198,19 +214,15 @@ export class AwakeAgent {
     }
   }
 
-  #serverFor(endpoint: Endpoint, app: App, signal: AbortSignal): Server {
+  #serverFor({ parts, budget, extension }: Opened, app: App, signal: AbortSignal): Server {
     const guard = new CrashLoopGuard(this.#storage);
-    const refuser = new RequestRefuser(endpoint, this.#storage, app.onError);
-    const handler: MessageHandler = (message, context) =>
-      refuser.wants(message)
-        ? refuser.refuse(message, context)
-        : guard.run(context.id, () => app.onMessage(message, context));
-    return new Server(partsOf(endpoint), handler, {
+    const ofTheApp: MessageHandler = (message, context) => guard.run(context.id, () => app.onMessage(message, context));
+    return new Server(parts, (message, context) => (extension.handlerFor(message) ?? ofTheApp)(message, context), {
       signal,
-      alsoHandles: (message) => refuser.wants(message),
+      alsoHandles: (message) => extension.handlerFor(message) !== undefined,
       firstRetryMs: FIRST_RETRY_MS,
       runExclusive: (work) => this.#runExclusive(work),
-      replies: new ReplyBudget(this.#storage, endpoint.address),
+      replies: budget,
       onError: app.onError,
       onEvent: ({ kind }) => {
         if (kind !== "acknowledged") return;
@@ -220,7 +232,7 @@ export class AwakeAgent {
     });
   }
 
-  /** A FIFO mutex around the app's handlers. Both loops queue here, so messages and results alternate. */
+  /** A FIFO mutex around the app's handlers. Both loops queue here, so messages and the extension's work alternate. */
   #runExclusive<T>(work: () => Promise<T>): Promise<T> {
     const result = this.#lastHandler.then(work);
     this.#lastHandler = settlementOf(result);
@@ -228,12 +240,12 @@ export class AwakeAgent {
   }
 
   /** Resolves with `none` if the agent may close. Throws if it has waited long for the deployment, or the reason of `closing`. */
-  async #waitForWork(opened: Opened, results: ResultDispatcher, closing: AbortSignal): Promise<"none" | "maybe"> {
+  async #waitForWork(opened: Opened, closing: AbortSignal): Promise<"none" | "maybe"> {
     const waiting = linkedController(closing);
     const { signal } = waiting;
     const cancel = startTimer(() => waiting.abort(), OFFLINE_WAIT_MS_MAX);
     try {
-      const arrival = results.arrival().then(() => "maybe" as const);
+      const arrival = opened.extension.queue.arrival().then(() => "maybe" as const);
       return await abortable(Promise.race([arrival, this.#quiet(opened, signal)]), signal);
     } catch (error) {
       if (!signal.aborted || closing.aborted) throw error;
@@ -250,7 +262,7 @@ export class AwakeAgent {
   /** Waits for the idle timeout. Resolves with `none` if no work has come and the webhook is subscribed to every topic. */
   async #quiet({ endpoint, webhook }: Opened, signal: AbortSignal): Promise<"none" | "maybe"> {
     await sleepOrThrow(this.#isWorking() ? QUIET_MS : this.#lastActiveAt + QUIET_MS - Date.now(), signal);
-    // Under constant traffic `settled` never resolves, and the retry of an approval's result must not wait for it.
+    // Under constant traffic `settled` never resolves, and a retry in the extension's queue must not wait for it.
     if (!this.#isIdle()) return "maybe";
     await endpoint.settled({ quietMs: QUIET_MS, signal });
     if (!this.#isIdle()) return "maybe";

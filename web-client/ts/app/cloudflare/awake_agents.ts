@@ -1,8 +1,8 @@
 /**
- * The open agent of each Durable Object in this isolate, whichever copy of this package has opened it.
+ * Two endpoints on one store would each take the other's posts for those of a stolen key. That could happen in development: when a
+ * source file is saved, Vite's plugin makes a new instance of the object on the same state, and leaves the old one running.
  *
- * When a source file is saved, Vite's plugin makes a new instance of the object on the same state, and leaves the old one running. Two
- * endpoints on one store would each take the other's posts for those of a stolen key.
+ * So this map has the open agent of each Durable Object in the isolate, whichever copy of this package has opened it.
  */
 import type { AwakeAgent } from "./awake_agent.js";
 

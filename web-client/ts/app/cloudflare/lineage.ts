@@ -1,4 +1,10 @@
-/** Stores which agent an `AgentObject` runs, and deletes the stores of its predecessors. The rules are in `rules/object/succession.ts`. */
+/**
+ * An agent cannot go on if its key is stolen, or if its store is lost, full or has gone back in time. The app then deploys a *successor*:
+ * an agent with a new name, key and store, in the same object. Its predecessors must never open again, and their stores take up room.
+ *
+ * So the object stores which agent it runs and which it has run, and deletes the former stores. The rules are in
+ * `rules/object/succession.ts`.
+ */
 import { type ObjectStorage, shrinkStore } from "../../endpoint/index.js";
 import {
   deletionDueAt,

@@ -1,12 +1,11 @@
 /**
- * Runs the periodic maintenance of an `AgentObject`. The *sweep* finds envelopes whose webhooks were lost, and the *scrub* verifies
- * the store.
+ * A sleeping agent would never notice a lost webhook or a damaged store. So it runs two periodic jobs: the *sweep* finds envelopes whose
+ * webhooks were lost, and the *scrub* verifies the store.
  *
  * An alarm has limited CPU time, so each job runs in time slices, and stores a cursor after each. `rules/object/maintenance.ts`
  * decides which slice is due.
  */
-import type { Endpoint, ObjectStorage, ConversationCache } from "../../endpoint/index.js";
-import { INDEX } from "../../rules/approvals/asked.js";
+import type { ObjectStorage, ConversationCache } from "../../endpoint/index.js";
 import {
   afterSlice,
   beforeSlice,
@@ -16,7 +15,6 @@ import {
   maintenanceDueAt,
   type MaintenanceFacts,
 } from "../../rules/object/maintenance.js";
-import { firstTime } from "../tables/table.js";
 
 /** "patrol" is the stored name of the maintenance state. */
 const KEY = "conclave.patrol";
@@ -29,12 +27,12 @@ export const restartMaintenance = ({ kv }: ObjectStorage): void => void kv.delet
 
 export class MaintenanceRunner {
   readonly #kv: ObjectStorage["kv"];
-  readonly #endpoint: Endpoint;
+  readonly #waitingSince: () => Promise<number>;
   readonly #cache: ConversationCache;
 
-  constructor({ kv }: ObjectStorage, endpoint: Endpoint, cache: ConversationCache) {
+  constructor({ kv }: ObjectStorage, cache: ConversationCache, waitingSince: () => Promise<number>) {
     this.#kv = kv;
-    this.#endpoint = endpoint;
+    this.#waitingSince = waitingSince;
     this.#cache = cache;
   }
 
@@ -61,6 +59,6 @@ export class MaintenanceRunner {
   }
 
   async #facts(): Promise<MaintenanceFacts> {
-    return { round: await this.#cache.round(), openSince: await firstTime(this.#endpoint, INDEX.open) };
+    return { round: await this.#cache.round(), waitingSince: await this.#waitingSince() };
   }
 }

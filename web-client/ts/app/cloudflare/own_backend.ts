@@ -1,6 +1,6 @@
 /**
- * Connects an `AgentObject` to a backend in the same Worker, through a loopback binding instead of the network.
- * `apps/cli/worker/own_agents.js` receives these calls, and sends the webhooks back.
+ * An agent whose backend is in the same Worker should need no address, credential or public webhook. This file connects the two through
+ * a loopback binding. `apps/cli/worker/own_agents.js` receives these calls, and sends the webhooks back.
  */
 import { invalidOptions } from "../../rules/errors.js";
 

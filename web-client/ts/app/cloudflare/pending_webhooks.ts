@@ -1,8 +1,6 @@
 /**
- * A durable buffer for the deployment's webhooks, each of which says that a topic has a new envelope.
- *
- * It lets the Durable Object answer a webhook without opening its endpoint. When the endpoint is open, `flush` tells the
- * conversation cache which topics to read.
+ * A webhook must be answered at once, and opening the endpoint takes long. So the object stores each webhook, which says that a topic has
+ * a new envelope, in this durable buffer. When the endpoint is open, `flush` tells the conversation cache which topics to read.
  */
 import type { ObjectStorage, ConversationCache } from "../../endpoint/index.js";
 import { hasCode } from "../../rules/errors.js";

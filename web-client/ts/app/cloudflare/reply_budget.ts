@@ -1,20 +1,19 @@
 /**
- * Enforces the daily quotas for the bytes that an `AgentObject` posts: one for each party (a user or an agent), and one for all
- * together. Without them, a sender could use up the agent's quota at the deployment by provoking replies.
+ * A sender could use up an agent's quota at the deployment by provoking replies. So an `AgentObject` has daily quotas for the bytes that
+ * it posts: one for each party (a user or an agent), and one for all together.
  *
  * The usage is stored, so it survives a sleep or a reset. `rules/object/reply_budget.ts` has the limits and the arithmetic.
  */
 import type { ObjectStorage } from "../../endpoint/index.js";
 import { canonicalBytes } from "../../rules/content/canonical.js";
-import type { Kind, Payer } from "../../rules/delivery/entry.js";
 import { allowsPost, charged, type DailyUsage, usedUpBudget } from "../../rules/object/reply_budget.js";
-import type { Content, UserAddress } from "../../rules/types.js";
-import type { Budget } from "../delivery/device_queue.js";
+import type { Content } from "../../rules/types.js";
 
 const ALL = "conclave.replies";
 const keyOf = (party: string): string => `${ALL}.${party}`;
 
-export class ReplyBudget implements Budget {
+/** The daily quotas of one `AgentObject`. A *payer* is a party's address, or another name that has a quota of its own. */
+export class ReplyBudget {
   readonly #kv: ObjectStorage["kv"];
   readonly #own: string;
 
@@ -31,17 +30,18 @@ export class ReplyBudget implements Budget {
     return usedUp && `the messages of ${party} wait until the next day, because ${whose} budget for replies`;
   }
 
-  allows(payer: string, kind: Kind): boolean {
-    return allowsPost(this.#kv.get(keyOf(payer)), { kind, isOwn: payer === this.#own }, Date.now());
+  /** Whether a payer can afford another post. One that may overdraw the budget is allowed up to twice the limit. */
+  allows(payer: string, { mayOverdraw }: { readonly mayOverdraw: boolean }): boolean {
+    return allowsPost(this.#kv.get(keyOf(payer)), { mayOverdraw, isOwn: payer === this.#own }, Date.now());
   }
 
-  /** Deletes what a user has used. */
-  forget(user: UserAddress): void {
-    for (const payer of [user, `devices of ${user}`] satisfies Payer[]) this.#kv.delete(keyOf(payer));
+  /** Deletes what a payer has used. */
+  forget(payer: string): void {
+    this.#kv.delete(keyOf(payer));
   }
 
-  /** Only replies count for all parties together: that budget exists to leave room for approvals, and for the agent's own posts. */
-  charge(payer: string, kind: Kind, content: Content): void {
+  /** Counts a post. Only a reply, which is a `message`, counts for all parties together: that budget exists to leave room for the others. */
+  charge(payer: string, kind: "message" | "other", content: Content): void {
     const bytes = canonicalBytes(content).length;
     for (const key of kind === "message" && payer !== this.#own ? [keyOf(payer), ALL] : [keyOf(payer)])
       this.#kv.put(key, charged(this.#kv.get<DailyUsage>(key), bytes, Date.now()));

@@ -1,5 +1,6 @@
 /**
- * Sets the Durable Object's alarm, which opens its agent. An alarm is always set, so no reset can leave the agent asleep for good.
+ * A Durable Object has one alarm, and can be reset at any time. This class always keeps that alarm set, so that no reset can leave the
+ * agent asleep for good.
  *
  * | The agent | The next alarm |
  * |---|---|
@@ -7,7 +8,7 @@
  * | has run a time slice of maintenance | now, because each alarm has its own limit of CPU time |
  * | has closed, and a webhook has come since | now |
  * | has failed | after an exponential backoff |
- * | has closed | when a conversation, an approval, a callback or maintenance is due; that is within a day |
+ * | has closed | when a conversation, maintenance or work of the extension is due; that is within a day |
  */
 import type { ObjectStorage } from "../../endpoint/index.js";
 import { backoffMs, DAY_MS, HOUR_MS } from "../../rules/util/time.js";
@@ -27,13 +28,13 @@ interface Stored {
 
 export class Schedule {
   readonly #storage: ObjectStorage;
-  readonly #callbacksDueAt: () => number;
+  readonly #extensionDueAt: () => number;
   /** Whether a webhook has arrived since the agent began to close. */
   #hasPendingWebhook = false;
 
-  constructor(storage: ObjectStorage, callbacksDueAt = () => Infinity) {
+  constructor(storage: ObjectStorage, extensionDueAt = () => Infinity) {
     this.#storage = storage;
-    this.#callbacksDueAt = callbacksDueAt;
+    this.#extensionDueAt = extensionDueAt;
   }
 
   /** A webhook has come while the agent is closing or closed. */
@@ -78,7 +79,7 @@ export class Schedule {
   #sleepUntil(failures: number, dueAt: number): void {
     this.#write({ unclosed: 0, failures });
     this.#setAlarm(
-      this.#hasPendingWebhook ? Date.now() : Math.max(Math.min(dueAt, this.#callbacksDueAt()), Date.now()),
+      this.#hasPendingWebhook ? Date.now() : Math.max(Math.min(dueAt, this.#extensionDueAt()), Date.now()),
     );
   }
 

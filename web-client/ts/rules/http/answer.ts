@@ -1,6 +1,7 @@
-/** The answers to calls for approvals, as plain data. An error's class would not survive the way from the object to the Worker. */
+/** An error's class does not survive the way from a Durable Object to its Worker. So the object answers a route's call with plain data. */
 import { ConclaveError, type ErrorCode } from "../errors.js";
 
+/** A status, and a body that is sent as JSON. */
 export interface Answer {
   readonly status: number;
   readonly body: object;
@@ -20,6 +21,7 @@ const STATUSES: Partial<Record<ErrorCode, number>> = {
   "resource-exhausted": 429,
 };
 
+/** The answer to a call that has failed. Without `status`, the error's code chooses it. */
 export function failure({ code, message, retryable: mayPass }: ConclaveError, status = STATUSES[code]): Answer {
   // The next call opens the agent again.
   const retryable = mayPass || code === "closed";
@@ -29,3 +31,13 @@ export function failure({ code, message, retryable: mayPass }: ConclaveError, st
 /** The answer to an unexpected error. Its text may be the app's, so only the log gets it. */
 export const workerFailure = (): Answer =>
   failure(new ConclaveError("unavailable", "the Worker has failed, and its log says why", { retryable: true }));
+
+/** Answers with the result of `work`, or with its `ConclaveError`. Any other error is thrown. */
+export async function answerWith(work: () => Promise<object>): Promise<Answer> {
+  try {
+    return { status: 200, body: await work() };
+  } catch (thrown) {
+    if (thrown instanceof ConclaveError) return failure(thrown);
+    throw thrown;
+  }
+}

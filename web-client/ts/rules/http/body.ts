@@ -1,19 +1,18 @@
-/** Parses the body of a call for approvals. Nothing is repaired: what would be signed differently than it was sent is refused. */
-import { isAgent, isUser, looksLikeDevice } from "../addresses.js";
-import { jsonDifferences } from "../content/exact_json.js";
+/**
+ * The agent signs what a caller sends over HTTP, so parsing must change nothing. This file parses the bodies of the calls for approvals,
+ * and refuses one that would be signed differently than it was sent.
+ */
 import { OBJECT_FILE_BYTES_MAX, FILE_FACTS, type Form, wrongField } from "../content/fields.js";
 import { isObject } from "../content/schema.js";
-import { isParty } from "../content/statement.js";
-import { ConclaveError, invalidOptions } from "../errors.js";
-import type { AgentAddress, UserAddress } from "../types.js";
-import { JSON_BYTES_MAX, tooLarge } from "./call.js";
+import { invalidOptions } from "../errors.js";
+import { fieldsOf, JSON_BYTES_MAX, jsonOf, tooLarge } from "./request.js";
 
 const REQUEST_FIELDS = ["to", "key", "text", "input", "need", "editable", "expiresAt", "causedBy", "files", "state"];
 const STATE = /^\P{Cs}{0,1024}$/u;
 const FILE_LABEL = { name: FILE_FACTS.name, type: FILE_FACTS.type } as Form;
 
 /** A body as it was read. */
-export interface Parts {
+export interface ReadBody {
   readonly json: Uint8Array;
   readonly files: readonly Blob[];
 }
@@ -26,7 +25,7 @@ export interface Asking {
 }
 
 /** @throws `invalid-options` or `too-large`. */
-export async function partsOf(form: FormData): Promise<Parts> {
+export async function parseForm(form: FormData): Promise<ReadBody> {
   const requests: Blob[] = [];
   const files: Blob[] = [];
   for (const [name, part] of form) {
@@ -43,7 +42,7 @@ export async function partsOf(form: FormData): Promise<Parts> {
 }
 
 /** @throws `invalid-options` or `content-invalid`. */
-export function parseAsking({ json, files: blobs }: Parts): Asking {
+export function parseAsking({ json, files: blobs }: ReadBody): Asking {
   const { to, state, files = [], ...options } = fieldsOf(json, REQUEST_FIELDS);
   if (state !== undefined && (typeof state !== "string" || !STATE.test(state)))
     throw invalidOptions("`state` is a text of at most 1024 characters");
@@ -53,28 +52,11 @@ export function parseAsking({ json, files: blobs }: Parts): Asking {
 }
 
 /** @throws `invalid-options` or `content-invalid`. */
-export const parseWithdrawal = ({ json }: Parts): Readonly<Record<string, unknown>> => fieldsOf(json, ["key", "note"]);
-
-/** What the operator wants erased. */
-export interface Erasure {
-  readonly user: UserAddress;
-  /** The user's devices, as the Registry lists them. */
-  readonly devices: readonly AgentAddress[];
-  readonly receipts: boolean;
-}
-
-/** @throws `invalid-options`, `invalid-address` or `content-invalid`. */
-export function parseErasure({ json }: Parts): Erasure {
-  const { user, devices = [], receipts = false } = fieldsOf(json, ["user", "devices", "receipts"]);
-  if (!isParty(user) || !isUser(user)) throw new ConclaveError("invalid-address", "`user` is `user:ID`");
-  if (!Array.isArray(devices) || !devices.every((device) => isAgent(device) && looksLikeDevice(device)))
-    throw new ConclaveError("invalid-address", "`devices` is a list of addresses such as `agent:u-…`");
-  if (typeof receipts !== "boolean") throw invalidOptions("`receipts` is `true` or `false`");
-  return { user, devices: devices as AgentAddress[], receipts };
-}
+export const parseWithdrawal = ({ json }: ReadBody): Readonly<Record<string, unknown>> =>
+  fieldsOf(json, ["key", "note"]);
 
 /** Only parses the JSON. `verifyEntry` checks its fields. @throws `invalid-options` */
-export const parseEntry = ({ json }: Parts): unknown => jsonOf(json).value;
+export const parseEntry = ({ json }: ReadBody): unknown => jsonOf(json).value;
 
 /** Clients escape a part's `filename` in different ways. So the name and the type, which are signed, come in the JSON. */
 function labelled(blob: Blob, label: unknown): File {
@@ -83,26 +65,4 @@ function labelled(blob: Blob, label: unknown): File {
       "a file has a `name` of 1 to 255 characters, and a `type` in lower case such as `application/pdf`",
     );
   return new File([blob], label.name as string, { type: label.type as string });
-}
-
-function jsonOf(bytes: Uint8Array): { text: string; value: unknown } {
-  try {
-    const text = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
-    return { text, value: JSON.parse(text) };
-  } catch {
-    // Expected: the TypeError of the decoder, or a SyntaxError that would quote the body.
-    throw invalidOptions("the body is not JSON in UTF-8");
-  }
-}
-
-/** Leaves out the fields that are `null`, because many languages write an absent field so. */
-function fieldsOf(bytes: Uint8Array, names: readonly string[]): Record<string, unknown> {
-  const { text, value } = jsonOf(bytes);
-  if (!isObject(value)) throw invalidOptions("the body is not a JSON object");
-  for (const { path, problem } of jsonDifferences(text))
-    throw new ConclaveError("content-invalid", `\`${path.join(".")}\` ${problem}`);
-  const unknown = Object.keys(value).find((name) => !names.includes(name));
-  if (unknown !== undefined)
-    throw invalidOptions(`there is no field \`${unknown}\`; the fields are: ${names.join(", ")}`);
-  return Object.fromEntries(Object.entries(value).filter(([, field]) => field !== null));
 }

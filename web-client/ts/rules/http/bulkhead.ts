@@ -1,4 +1,4 @@
-/** A bulkhead: a weighted semaphore that refuses a call instead of queueing it. */
+/** Calls that wait in a queue would still fill the object's memory. A bulkhead is a weighted semaphore that refuses a call instead. */
 import { ConclaveError } from "../errors.js";
 
 /** Limits a resource that the calls in progress share, such as bytes of memory. */

@@ -1,14 +1,16 @@
-/** Parses the method, the address and the headers of a call for approvals. `docs/approvals.openapi.yaml` describes the calls. */
+/**
+ * The Worker refuses a wrong call for approvals before it wakes the agent's object. So this file parses the method, the address and the
+ * headers into plain data, and says which role may make the call. `docs/approvals.openapi.yaml` describes the calls.
+ */
 import { STATUSES } from "../approvals/asked.js";
 import { RECEIPT_BYTES_MAX } from "../approvals/receipt.js";
 import { OBJECT_FILE_BYTES_MAX } from "../content/fields.js";
 import { isParty, type Party } from "../content/statement.js";
 import { ConclaveError, invalidOptions } from "../errors.js";
+import { type BodyLabel, JSON_BYTES_MAX, labelOf, parametersOf, wholeNumber, wrongMethod } from "./request.js";
 
-/** More than a request can hold, also as indented JSON. */
-export const JSON_BYTES_MAX = 131_072;
 /** The largest file, with room for the JSON and the parts' headers. */
-export const FORM_BYTES_MAX = OBJECT_FILE_BYTES_MAX + 1_048_576;
+const FORM_BYTES_MAX = OBJECT_FILE_BYTES_MAX + 1_048_576;
 
 /** An entry has its receipt as a JSON string, which can double it, and its files. */
 const ENTRY_BYTES_MAX = 2 * RECEIPT_BYTES_MAX + JSON_BYTES_MAX;
@@ -17,15 +19,6 @@ const ENTRY_BYTES_MAX = 2 * RECEIPT_BYTES_MAX + JSON_BYTES_MAX;
 const WAIT_SECONDS_MAX = 50;
 const PAGE_MAX = 100;
 const CURSOR = /^[\w/-]{1,128}$/;
-
-/** What the headers say of a body that has not been read. */
-export interface BodyLabel {
-  readonly format: "json" | "form";
-  /** The whole header, with a form's boundary. */
-  readonly contentType: string;
-  /** The declared length, or else the format's limit. */
-  readonly bytesMax: number;
-}
 
 export interface ListCall {
   readonly kind: "list";
@@ -60,9 +53,6 @@ const CALLS_OF: Record<Role, readonly Call["kind"][]> = {
 
 export const mayMake = (role: Role, { kind }: Call): boolean => CALLS_OF[role].includes(kind);
 
-export const tooLarge = (what: string, bytesMax: number) =>
-  new ConclaveError("too-large", `${what} has more than ${bytesMax} bytes`);
-
 /** Returns which of the API's paths this is. Any other path is the app's. */
 export function resourceOf({ pathname }: URL): string | undefined {
   const match = /^\/conclave\/approvals(\/find|\/withdraw|\/receipts|\/erase)?\/?$/.exec(pathname);
@@ -76,7 +66,7 @@ export function parseCall(method: string, url: URL, headers: Headers): Call {
       return {
         kind: "request",
         waitMs: waitMsOf(parametersOf(url, "wait").wait),
-        body: labelOf(headers, { mayBeForm: true }),
+        body: labelOf(headers, { formBytesMax: FORM_BYTES_MAX }),
       };
     case "GET /find": {
       const { key = "", wait } = parametersOf(url, "key", "wait");
@@ -98,7 +88,7 @@ export function parseCall(method: string, url: URL, headers: Headers): Call {
       parametersOf(url);
       return { kind: "erase", body: labelOf(headers) };
     default:
-      throw new ConclaveError("unimplemented", `${url.pathname} does not take ${method}`);
+      throw wrongMethod(method, url);
   }
 }
 
@@ -128,34 +118,4 @@ export function parseCursor(after: string | undefined): string | undefined {
   throw invalidOptions("`after` is the `next` of the previous page");
 }
 
-function parametersOf<Name extends string>({ searchParams }: URL, ...names: Name[]): Partial<Record<Name, string>> {
-  const found: Partial<Record<Name, string>> = {};
-  for (const [given, value] of searchParams) {
-    const name = names.find((one) => one === given);
-    if (name === undefined) throw invalidOptions(`this call has no parameter \`${given}\``);
-    if (name in found) throw invalidOptions(`the parameter \`${name}\` occurs twice`);
-    found[name] = value;
-  }
-  return found;
-}
-
-function wholeNumber(name: string, text: string | undefined, least: number, most: number): number | undefined {
-  if (text === undefined) return undefined;
-  if (/^\d+$/.test(text) && Number(text) >= least && Number(text) <= most) return Number(text);
-  throw invalidOptions(`\`${name}\` is a whole number from ${least} to ${most}`);
-}
-
 const waitMsOf = (text: string | undefined): number => (wholeNumber("wait", text, 0, WAIT_SECONDS_MAX) ?? 0) * 1_000;
-
-function labelOf(headers: Headers, { mayBeForm = false, jsonBytesMax = JSON_BYTES_MAX } = {}): BodyLabel {
-  const contentType = headers.get("content-type") ?? "";
-  const isForm = mayBeForm && /^multipart\/form-data\s*;/i.test(contentType);
-  if (!isForm && !/^application\/json\s*(;\s*charset="?utf-8"?)?$/i.test(contentType))
-    throw invalidOptions(
-      `send \`Content-Type: application/json\`${mayBeForm ? ", or `multipart/form-data` with files" : ""}`,
-    );
-  const limit = isForm ? FORM_BYTES_MAX : jsonBytesMax;
-  const declared = wholeNumber("Content-Length", headers.get("content-length") ?? undefined, 0, Infinity) ?? limit;
-  if (declared > limit) throw tooLarge("the body", limit);
-  return { format: isForm ? "form" : "json", contentType, bytesMax: declared };
-}

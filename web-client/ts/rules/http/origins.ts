@@ -1,6 +1,6 @@
 /**
- * Decides which pages may call a route that reads the user's cookie. It is the backend's rule for an app with a login, in
- * `crates/operations/src/configuration/exposure.rs`.
+ * A browser sends a user's cookie for any page, so a route that reads it must decide which pages may call. This is the backend's rule for
+ * an app with a login, in `crates/operations/src/configuration/exposure.rs`.
  */
 
 const LOOPBACK = /^((.+\.)?localhost|127(\.\d+){3}|\[::1\])$/;

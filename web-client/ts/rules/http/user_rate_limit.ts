@@ -1,4 +1,4 @@
-/** A fixed-window rate limit for each user, in bounded memory. */
+/** One user must not keep an object busy for all others. This is a fixed-window rate limit for each user, in bounded memory. */
 import { ConclaveError } from "../errors.js";
 
 const WINDOW_MS = 60_000;

@@ -1,17 +1,20 @@
-/** How much an `AgentObject` may store, and when it says that it is filling up. Sizes are in bytes. Does no I/O. */
+/**
+ * Cloudflare limits an object's storage, and a full object cannot even finish its work. These thresholds warn the app long before, and
+ * keep a reserve. Sizes are in bytes. Does no I/O.
+ */
 import { ConclaveError } from "../errors.js";
 import { DAY_MS } from "../util/time.js";
 
 /** The most that an object stores on Cloudflare. */
 export const QUOTA_BYTES = 10e9;
 
-/** An object of this size takes no new values. The rest of its storage is for ending the open approvals. */
+/** An object of this size takes no new values. The rest of its storage is for finishing the work that has begun. */
 export const NEARLY_FULL_BYTES = 9e9;
 
-/** This leaves room for about 100,000 approvals. */
+/** From this size, the app is told. It then has 2 GB left in which to deploy a successor. */
 const FILLING_BYTES = 7e9;
 
-/** Whether the object is about to refuse new requests. */
+/** Whether the object is about to refuse new values. */
 export const isCrowded = (bytes: number): boolean => bytes >= NEARLY_FULL_BYTES - 0.5e9;
 
 /** An object that is filling up says so daily. Times are in milliseconds since the epoch. */

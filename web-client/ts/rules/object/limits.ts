@@ -1,4 +1,7 @@
-/** Turns the events about limits into errors for an object's `onError`, because nobody else watches its endpoint. Does no I/O. */
+/**
+ * Nobody watches an object's endpoint, so a limit could stop its agent unnoticed. This file turns the events about limits into errors for
+ * its `onError`. Does no I/O.
+ */
 import { ConclaveError } from "../errors.js";
 import type { EndpointEvent } from "../events.js";
 

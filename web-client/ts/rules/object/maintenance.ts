@@ -1,9 +1,9 @@
 /**
- * Schedules the two maintenance jobs of an `AgentObject` (decision 0074). They run in time slices, because an alarm has limited CPU
- * time. Does no I/O. Start at `nextSlice`.
+ * Each wake of an `AgentObject` costs money, and each alarm has limited CPU time. So its two maintenance jobs run seldom, and in time
+ * slices. This file decides which slice is due. Does no I/O. Start at `nextSlice`.
  *
- * - The *sweep* finds the envelopes whose webhooks were lost, and renews the subscriptions. It runs daily, and hourly while a
- *   request is open.
+ * - The *sweep* finds the envelopes whose webhooks were lost, and renews the subscriptions. It runs daily, and hourly while the agent
+ *   waits for somebody's post.
  * - The *scrub* verifies the whole store. It follows a sweep once a week, so the agent need not wake for it.
  */
 import { DAY_MS, HOUR_MS } from "../util/time.js";
@@ -34,16 +34,16 @@ export interface MaintenanceState {
 export interface MaintenanceFacts {
   /** A generation number. It changes when all push subscriptions must be made again, such as after a restart of the Router. */
   readonly round: number;
-  /** When the oldest open request was made; `Infinity` if none is open. */
-  readonly openSince: number;
+  /** Since when the agent has been waiting for somebody's post; `Infinity` if it waits for none. */
+  readonly waitingSince: number;
 }
 
 export const NEVER_MAINTAINED: MaintenanceState = { sweptAt: 0, scrubbedAt: 0, underWay: {}, pausedUntil: 0 };
 
 function sweepDueAt({ round, sweptAt, underWay }: MaintenanceState, facts: MaintenanceFacts): number {
   if (round !== facts.round || underWay.sweep !== undefined) return 0;
-  // At the full hour, so that one wake at midnight also serves the approvals' daily lookup of devices.
-  const hourly = (Math.floor(Math.max(sweptAt, facts.openSince) / HOUR_MS) + 1) * HOUR_MS;
+  // At the full hour, so that one wake at midnight also serves an extension's daily work.
+  const hourly = (Math.floor(Math.max(sweptAt, facts.waitingSince) / HOUR_MS) + 1) * HOUR_MS;
   return Math.min(hourly, sweptAt + DAY_MS);
 }
 

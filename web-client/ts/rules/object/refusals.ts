@@ -1,4 +1,4 @@
-/** Limits what others can cause by asking an `AgentObject` for approvals, which it refuses (decision 0063). Does no I/O. */
+/** Anybody can ask an `ApprovalAgent` for an approval, which it refuses. This file limits the posts and reports that they cause. Does no I/O. */
 import { DAY_MS } from "../util/time.js";
 
 /**

@@ -1,14 +1,12 @@
 /**
- * Daily quotas, as fixed-window counters, for the replies that other parties can make an `AgentObject` publish. The deployment gives
- * an agent 512 MiB a day, and the app's requests and outcomes need their part of it. Those count only for their payer. Does no
- * I/O.
+ * The deployment lets an agent publish 512 MiB a day, and others must not use that up by provoking replies. These daily quotas, which are
+ * fixed-window counters, leave a part of it for the agent's other posts. Does no I/O.
  */
-import type { Kind } from "../delivery/entry.js";
 import { DAY_MS } from "../util/time.js";
 
 /**
  * The bytes of one day. When all parties together have used theirs, each may still use its `reserve`. The agent
- * pays from `own` for the requests that name no causer.
+ * pays from `own` for the posts that no other party has caused.
  */
 export const REPLY_BYTES = { party: 16 << 20, all: 128 << 20, reserve: 64 << 10, own: 128 << 20 };
 
@@ -40,8 +38,12 @@ export function usedUpBudget(
   return usedToday(all, now) >= REPLY_BYTES.all && usedToday(own, now) >= REPLY_BYTES.reserve ? "all" : undefined;
 }
 
-/** Whether a payer can afford another post. An outcome may overdraw the budget, or a device would show an ended request as open. */
-export function allowsPost(usage: DailyUsage | undefined, post: { kind: Kind; isOwn: boolean }, now: number): boolean {
+/** Whether a payer can afford another post. One that may overdraw the budget is allowed up to twice the limit. */
+export function allowsPost(
+  usage: DailyUsage | undefined,
+  post: { mayOverdraw: boolean; isOwn: boolean },
+  now: number,
+): boolean {
   const bytesMax = post.isOwn ? REPLY_BYTES.own : REPLY_BYTES.party;
-  return usedToday(usage, now) < (post.kind === "outcome" ? 2 * bytesMax : bytesMax);
+  return usedToday(usage, now) < (post.mayOverdraw ? 2 * bytesMax : bytesMax);
 }

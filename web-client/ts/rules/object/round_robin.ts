@@ -1,4 +1,4 @@
-/** A round robin over parties. It chooses the approval result that an `AgentObject` dispatches next. Does no I/O. */
+/** One party's many results must not delay those of others. This round robin chooses the result that is dispatched next. Does no I/O. */
 export class RoundRobin {
   /** When each party was served last, counted in turns. */
   readonly #served = new Map<string, number>();

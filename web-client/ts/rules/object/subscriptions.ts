@@ -1,6 +1,6 @@
 /**
- * Decides which topics of an `AgentObject` keep their push subscriptions at the deployment's limit, and when that limit is reported
- * (decision 0074). Does no I/O.
+ * The deployment limits an agent's push subscriptions, and an `AgentObject` can have more topics than that. This file decides which
+ * topics keep theirs, and when the shortage is reported. Does no I/O.
  *
  * The subscriptions are an LRU cache. A topic is *used* when its conversation is loaded and read, so the topic of a retired or
  * abandoned device grows old by itself.

@@ -1,7 +1,8 @@
 /**
- * Which agent an `AgentObject` runs, and which have run in it before (decision 0080). Does no I/O. Start at `storeFor`.
+ * An agent whose key or store can no longer be trusted needs a *successor*: a new agent, with a new name, key and store, in the same object.
+ * That step cannot be undone, so a mistyped name must never cause it.
  *
- * A *successor* is a new agent, with a new name, key and store, in the same object. It inherits the receipt store.
+ * These rules choose the store that a name may open, and say when a former store is deleted. Does no I/O. Start at `storeFor`.
  */
 import { ConclaveError, invalidOptions } from "../errors.js";
 import { DAY_MS } from "../util/time.js";

@@ -1,4 +1,7 @@
-/** Decides whether an unloaded conversation has unread envelopes, for example after a lost webhook (decision 0074). Does no I/O. */
+/**
+ * A webhook can be lost, and loading every conversation to find out would cost too much. This rule decides from a topic's newest envelope
+ * whether an unloaded conversation has unread ones. Does no I/O.
+ */
 
 /** How far a topic was read. */
 export interface ReadSoFar {

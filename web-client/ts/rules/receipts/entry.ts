@@ -1,7 +1,8 @@
 /**
- * An entry of the receipt store as it travels: in a backup, and to a user's new device (decision 0080). Start at `verifyEntry`.
+ * Entries of the receipt store travel in backups and to a user's new device, and anybody on the way could change them. This file has
+ * their form, and verifies them. Start at `verifyEntry`.
  *
- * Neither a backup nor a route is trusted, so each function takes any value. It throws `invalid-file`, and says why.
+ * Each function takes any value. It throws `invalid-file`, and says why.
  */
 import type { Owner } from "../approvals/asked.js";
 import { type Checked, type IsSigned, verifyStatement } from "../approvals/check.js";
@@ -28,7 +29,7 @@ export interface ReceiptWithFiles {
 }
 
 /** An approval that has ended; one that was open when the entry was copied; or the hash of an erased approval's key. */
-export type Entry =
+export type ReceiptEntry =
   | (ReceiptWithFiles & { readonly owner: Owner | undefined; readonly isHandedOver: boolean })
   | {
       readonly request: Statement<RequestPayload>;
@@ -103,15 +104,15 @@ export async function verifyWithFiles(value: unknown, trust: EntryTrust): Promis
   return { ...verified, parsed, receipt, files: filesOf(verified.request, files, trust) };
 }
 
-/** Verifies an {@link Entry}. Nobody has signed its `owner`, its `isHandedOver` or an erased key's hash. */
+/** Verifies an {@link ReceiptEntry}. Nobody has signed its `owner`, its `isHandedOver` or an erased key's hash. */
 export async function verifyEntry(value: unknown, trust: EntryTrust): Promise<VerifiedEntry> {
   const has = (field: string): boolean => isObject(value) && Object.hasOwn(value, field);
   if (has("erased")) return { kind: "erased", hash: parse<{ erased: string }>(value, ERASED).erased };
   if (!has("request")) {
-    const { owner, isHandedOver, ...rest } = parse<Extract<Entry, ReceiptWithFiles>>(value, ENDED);
+    const { owner, isHandedOver, ...rest } = parse<Extract<ReceiptEntry, ReceiptWithFiles>>(value, ENDED);
     return { kind: "ended", ...(await verifyWithFiles(rest, trust)), owner, isHandedOver };
   }
-  const entry = parse<Extract<Entry, { request: unknown }>>(value, OPEN);
+  const entry = parse<Extract<ReceiptEntry, { request: unknown }>>(value, OPEN);
   const keys = keysOf(trust.registryKey, trust.rotations);
   const request = await verifyStatement(entry.request, { keys, isSigned: trust.isSigned });
   if (typeof request === "string") throw refusal(`its request does not verify: ${request}`);

@@ -1,5 +1,6 @@
 /**
- * How far an entry of the receipt store has come, and what a restore may do to it (decision 0080). Does no I/O.
+ * An object can be reset between any two steps of an approval, and a backup can be older than its store. So each entry of the receipt
+ * store records its stage. This file has the stages, and says what a restore may do to an entry. Does no I/O.
  *
  *     open ──► ended ──► undated ──► done
  *       └────► lost

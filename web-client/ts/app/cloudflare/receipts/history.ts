@@ -1,4 +1,4 @@
-/** Reads a user's receipts for her devices. `routeApprovals` has authenticated her. */
+/** A user's new device lacks her earlier approvals. This file reads a page of their receipts, once `routeApprovals` has authenticated her. */
 import { ENTRIES_MAX } from "../../../rules/approvals/history_page.js";
 import { ConclaveError } from "../../../rules/errors.js";
 import { type Answer, failure } from "../../../rules/http/answer.js";

@@ -1,6 +1,6 @@
 /**
- * The approvals of an `AgentObject`, over its two stores (decision 0080). The endpoint's values have a request until its result is
- * handed over. The receipt store has it from the start, and for ever.
+ * Receipts must outlive the agent that has asked, so an `ApprovalAgent` has two stores. The endpoint's values have a request until its
+ * result is handed over. The receipt store has it from the start, and for ever. This class keeps the two in step.
  *
  * Every read goes to the receipt store first, and opens the agent only for a request that is still open. Start at `find`, and then
  * at `keepReceipt`.
@@ -17,37 +17,32 @@ import { hasReceipt, isHandedOver, stageOf } from "../../../rules/receipts/stage
 import type { AgentAddress } from "../../../rules/types.js";
 import { KeyedQueue } from "../../../rules/util/keyed_queue.js";
 import { sortable } from "../../../rules/util/time.js";
-import { approvalPartsOf } from "../../approvals/parts.js";
 import type { ReceiptKeeper, Listing } from "../../approvals/receipt_keeper.js";
 import type { Filter } from "../../approvals/filter.js";
 import { findAs } from "../../approvals/owned_requests.js";
 import { type AskedApproval, resultOf, termsOf } from "../../approvals/result.js";
 import { addresseesOf } from "../../approvals/sending.js";
+import type { ApprovalParts } from "../../approvals/parts.js";
 import { conflict, parseKey } from "../../approvals/subject.js";
 import { requireOwner } from "../../approvals/terms.js";
 import { receiptFile, undatedReceipt, withDate } from "../../receipt/statements.js";
+import type { AgentHost } from "../extension.js";
 import type { ReceiptStore, Row } from "./receipt_store.js";
 import { askedIn, handedOver, hashOfKey, openRow, positionOf, receiptIn } from "./rows.js";
 
 /** After the Registry has failed to date a receipt, no hand-over waits for it during this time. */
 const DATING_PAUSE_MS = 60_000;
 
-/** The object around the stores. */
-export interface AgentHost {
-  /** Opens the agent, and keeps it open until `action` ends. */
-  use<T>(action: (endpoint: Endpoint) => Promise<T>): Promise<T>;
-  /** Resolves with the present agent, once the receipt store has all approvals. It opens the agent only after an upgrade. */
-  agent(): Promise<AgentAddress | undefined>;
-}
+type Host = AgentHost<{ readonly parts: ApprovalParts }>;
 
 export class KeptApprovals implements ReceiptKeeper {
   readonly #store: ReceiptStore;
-  readonly #host: AgentHost;
+  readonly #host: Host;
   /** A row is dated by one call at a time, so all readers get the same bytes. */
   readonly #datings = new KeyedQueue<string>();
   #datingFailedAt = -Infinity;
 
-  constructor(store: ReceiptStore, host: AgentHost) {
+  constructor(store: ReceiptStore, host: Host) {
     this.#store = store;
     this.#host = host;
   }
@@ -84,7 +79,7 @@ export class KeptApprovals implements ReceiptKeeper {
     agent: AgentAddress | undefined,
   ): Promise<AskedApproval | undefined> {
     if (hasReceipt(row.stage) || row.asker !== agent || !isOwned(row, owners)) return this.#viewOf(owners, row, agent);
-    const open = await this.#host.use((endpoint) => findAs(approvalPartsOf(endpoint), owners, row.key));
+    const open = await this.#host.use(({ parts }) => findAs(parts, owners, row.key));
     // If it has been handed over meanwhile, the values no longer have its addressees.
     const latest = this.#store.find(row.key);
     return latest !== undefined && hasReceipt(latest.stage) ? this.#viewOf(owners, latest, agent) : open;
@@ -137,28 +132,28 @@ export class KeptApprovals implements ReceiptKeeper {
     const row = this.#rowOf(asked);
     // An `ended` row may be getting its date just now.
     const isReady = isHandedOver(row.stage) || (row.stage === "ended" && receiptIn(row).timestamp !== null);
-    return receiptFile((isReady ? row : await this.#host.use((endpoint) => this.keepReceipt(endpoint, asked))).text);
+    return receiptFile((isReady ? row : await this.#host.use(({ parts }) => this.keepReceipt(parts, asked))).text);
   }
 
   download(file: FilePart, options: DownloadOptions | undefined): Promise<Blob> {
-    return this.#host.use((endpoint) => endpoint.download(file, options));
+    return this.#host.use(({ parts }) => parts.endpoint.download(file, options));
   }
 
   /** Writes the receipt of an approval that has ended, and lets the Registry date it. Safe to repeat. */
-  async keepReceipt(endpoint: Endpoint, asked: Asked): Promise<Row> {
+  async keepReceipt(parts: ApprovalParts, asked: Asked): Promise<Row> {
     // A failed write or an erasure may have removed the row just as the values got the request.
-    if (await approvalPartsOf(endpoint).sentRequests.has(idsOf(asked).key)) this.#ensureRow(asked);
-    await this.writeReceipt(endpoint, asked);
-    await this.date(endpoint, idsOf(asked).key);
+    if (await parts.sentRequests.has(idsOf(asked).key)) this.#ensureRow(asked);
+    await this.writeReceipt(parts, asked);
+    await this.date(parts.endpoint, idsOf(asked).key);
     return this.#rowOf(asked);
   }
 
   /** Like `keepReceipt`, but needs no network and adds no date. Does nothing for an open request. */
-  async writeReceipt(endpoint: Endpoint, asked: Asked): Promise<void> {
+  async writeReceipt(parts: ApprovalParts, asked: Asked): Promise<void> {
     const { request, ending } = asked;
     if (ending === undefined || hasReceipt(this.#rowOf(asked).stage)) return;
-    const text = canonicalJson(await undatedReceipt(endpoint, statementsIn({ request, ...ending })));
-    const addressees = await addresseesIn(endpoint, asked);
+    const text = canonicalJson(await undatedReceipt(parts.endpoint, statementsIn({ request, ...ending })));
+    const addressees = await addresseesIn(parts, asked);
     const row = this.#rowOf(asked);
     if (!hasReceipt(row.stage)) this.#store.put({ ...row, stage: "ended", text, addressees });
   }
@@ -183,22 +178,22 @@ export class KeptApprovals implements ReceiptKeeper {
   }
 
   /** Records that the owner has finished with a result. Deletes the approval's values, unless a pass is still due. */
-  async handedOver(endpoint: Endpoint, asked: Asked): Promise<void> {
-    const addressees = await addresseesIn(endpoint, asked);
+  async handedOver(parts: ApprovalParts, asked: Asked): Promise<void> {
+    const addressees = await addresseesIn(parts, asked);
     const row = this.#rowOf(asked);
     if (row.stage === "ended") this.#store.put({ ...handedOver(row), addressees });
-    if (asked.pass === undefined) await approvalPartsOf(endpoint).sentRequests.remove(asked);
+    if (asked.pass === undefined) await parts.sentRequests.remove(asked);
   }
 
-  /** Takes over the approvals of an earlier release, which has kept them all in the values. After a crash it goes on. */
-  async adoptAll(endpoint: Endpoint): Promise<void> {
-    const sentRequests = approvalPartsOf(endpoint).sentRequests;
+  /** Takes over the approvals that only the values have. After a crash it goes on. */
+  async adoptAll(parts: ApprovalParts): Promise<void> {
+    const { endpoint, sentRequests } = parts;
     for await (const asked of sentRequests.all()) {
       const { key } = idsOf(asked);
       this.#ensureRow(asked);
-      await this.writeReceipt(endpoint, asked);
+      await this.writeReceipt(parts, asked);
       if (asked.ending === undefined || asked.handOver !== undefined) continue;
-      await this.handedOver(endpoint, asked);
+      await this.handedOver(parts, asked);
       if (asked.pass !== undefined) await sentRequests.change(key, (stored) => handingOver(stored, endpoint.now()));
     }
   }
@@ -216,9 +211,6 @@ export class KeptApprovals implements ReceiptKeeper {
 
 const isOwned = (row: Row, owners: readonly Owner[]): boolean => owners.some((owner) => belongsTo(row, owner));
 
-async function addresseesIn(endpoint: Endpoint, asked: Asked): Promise<AddresseeState[]> {
-  return addresseesOf(approvalPartsOf(endpoint), {
-    asked,
-    recipients: await approvalPartsOf(endpoint).sentRequests.recipientsOf(asked),
-  });
+async function addresseesIn(parts: ApprovalParts, asked: Asked): Promise<AddresseeState[]> {
+  return addresseesOf(parts, { asked, recipients: await parts.sentRequests.recipientsOf(asked) });
 }

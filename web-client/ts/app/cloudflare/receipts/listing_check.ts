@@ -1,6 +1,6 @@
 /**
- * Tells a restore that the Registry no longer lists the agent. An agent that is younger than the backup still opens and posts, but a new
- * device cannot find it.
+ * A restored Registry lacks an agent that is younger than the backup. That agent still opens and posts, but a new device cannot find it.
+ * This check makes the restore of its receipts fail, so that the operator learns of it.
  */
 import type { Endpoint } from "../../../endpoint/index.js";
 import { ConclaveError } from "../../../rules/errors.js";
@@ -11,10 +11,16 @@ const FRESH_MS = 200;
 const LOOKUP_LIMIT = { ms: 10_000, late: () => new Error("no answer in time") };
 
 export class ListingCheck {
+  readonly #endpoint: Endpoint;
   #listedAt = -Infinity;
 
+  constructor(endpoint: Endpoint) {
+    this.#endpoint = endpoint;
+  }
+
   /** @throws `unknown-agent`, or the errors of a lookup. */
-  async require({ address, clock, userRegistry }: Endpoint): Promise<void> {
+  async require(): Promise<void> {
+    const { address, clock, userRegistry } = this.#endpoint;
     const now = clock.monotonic();
     if (now < this.#listedAt + FRESH_MS) return;
     if (!(await clock.withDeadline(LOOKUP_LIMIT, undefined, (signal) => userRegistry.hasOwnCard(signal))))

@@ -1,7 +1,8 @@
 /**
- * The *receipt store* of an `AgentObject`: plain SQL tables beside the agent's store, with one row for each approval (decision 0080).
+ * An agent's own store must never be copied back, or the agent could sign twice. But its receipts need a backup, and must pass to a
+ * successor. So they are in the *receipt store*: plain SQL tables beside the agent's store, with one row for each approval.
  *
- * It has nothing that could make an agent sign twice, so it can be copied and inherited. Reading it opens no endpoint.
+ * Reading it opens no endpoint.
  */
 import type { ObjectStorage } from "../../../endpoint/index.js";
 import type { AddresseeState } from "../../../rules/approvals/addressee.js";
@@ -12,7 +13,7 @@ import { ConclaveError } from "../../../rules/errors.js";
 import type { Stage } from "../../../rules/receipts/stage.js";
 import type { AgentAddress } from "../../../rules/types.js";
 
-/** Set once the tables exist. */
+/** Set once the tables exist. A plain `AgentObject` refuses to open if it finds this key. */
 const VERSION_KEY = "conclave.receipts";
 const VERSION = 1;
 
@@ -69,6 +70,11 @@ export class ReceiptStore {
 
   constructor(storage: ObjectStorage) {
     this.#storage = storage;
+  }
+
+  /** `false` until the first row is written. */
+  get exists(): boolean {
+    return this.#storage.kv.get(VERSION_KEY) !== undefined;
   }
 
   find(key: string): Row | undefined {

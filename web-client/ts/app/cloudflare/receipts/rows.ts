@@ -1,11 +1,14 @@
-/** Converts between the rows of the receipt store and the asker's records. The statements in a row were verified before it was written. */
+/**
+ * An approval has three forms: the asker's record, a row of the receipt store, and an entry of a backup. This file converts between them.
+ * The statements in a row were verified before it was written.
+ */
 import type { Asked } from "../../../rules/approvals/asked.js";
 import { type Checked, claimsOf, hashOf } from "../../../rules/approvals/check.js";
 import type { Receipt } from "../../../rules/approvals/receipt.js";
 import { timeOf } from "../../../rules/approvals/times.js";
 import type { Payload, RequestPayload, Statement } from "../../../rules/content/statement.js";
 import { ConclaveError } from "../../../rules/errors.js";
-import type { Entry } from "../../../rules/receipts/entry.js";
+import type { ReceiptEntry } from "../../../rules/receipts/entry.js";
 import { hasReceipt, isHandedOver, stageOf } from "../../../rules/receipts/stage.js";
 import { toBase64url } from "../../../rules/util/base64url.js";
 import { sortable } from "../../../rules/util/time.js";
@@ -45,7 +48,7 @@ export async function askedIn(row: Row): Promise<Asked> {
 }
 
 /** A row as a backup has it. */
-export function entryOf({ stage, text, files, owner }: Row): Entry {
+export function entryOf({ stage, text, files, owner }: Row): ReceiptEntry {
   return hasReceipt(stage)
     ? { receipt: text, files, owner, isHandedOver: isHandedOver(stage) }
     : { request: JSON.parse(text) as Statement<RequestPayload>, files, owner };

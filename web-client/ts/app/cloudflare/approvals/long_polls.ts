@@ -1,6 +1,6 @@
-/** The HTTP calls that are long polling for the end of an approval. Each is a promise that `ended` or a timeout resolves. */
-import { startTimer } from "../../endpoint/index.js";
-import { Deferred } from "../../rules/util/deferred.js";
+/** An HTTP call can wait for the end of an approval, and must not poll the store meanwhile. It waits here, until `ended` or a timeout. */
+import { startTimer } from "../../../endpoint/index.js";
+import { Deferred } from "../../../rules/util/deferred.js";
 
 /** A waiting call needs no endpoint, so the agent can close meanwhile. */
 export class LongPolls {

@@ -1,14 +1,15 @@
 /**
- * A durable retry queue for outgoing webhooks. Each tells a caller of the HTTP API that its approval has ended. Start at `sendDue`.
+ * A program that has asked over HTTP should not have to poll for days. So a webhook tells it that its approval has ended. This is the
+ * durable retry queue for those webhooks. Start at `sendDue`.
  *
  * Delivery is at least once, with exponential backoff. The queue has its own table in the Durable Object's storage, so a failing
  * callback delays no result.
  */
-import { Clock, type ObjectStorage } from "../../endpoint/index.js";
-import { describeError } from "../../rules/util/foreign_error.js";
-import { backoffMs, DAY_MS } from "../../rules/util/time.js";
-import { withTimeout } from "../serve/timeout.js";
-import { signedHeaders } from "./webhook.js";
+import { Clock, type ObjectStorage } from "../../../endpoint/index.js";
+import { describeError } from "../../../rules/util/foreign_error.js";
+import { backoffMs, DAY_MS } from "../../../rules/util/time.js";
+import { withTimeout } from "../../serve/timeout.js";
+import { signedHeaders } from "../webhook.js";
 
 /** Where an agent sends the callbacks of {@link routeApprovals}. */
 export interface ApprovalCallback {

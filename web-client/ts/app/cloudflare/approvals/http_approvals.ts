@@ -1,28 +1,29 @@
 /**
- * The handlers of the approvals' HTTP API, inside the agent's Durable Object: request, find, withdraw and list, and the
- * operator's. `route.ts` has already authenticated and parsed each call. Start at `#perform`.
+ * A program without a client of its own asks for approvals over HTTP, through an agent. These are the handlers of that API, inside the
+ * agent's Durable Object. `route.ts` has already authenticated and parsed each call. Start at `#perform`.
  *
- * A caller learns the outcome by long polling, or from a callback. Four bulkheads limit the concurrent calls, the long polls, the
- * lists, and the bytes of bodies in memory. Decision 0075 gives the reasons.
+ * A caller learns the outcome by long polling, or from a callback. All callers share the object's memory, so four bulkheads limit the
+ * concurrent calls, the long polls, the lists, and the bytes of bodies.
  */
-import type { Endpoint, ObjectStorage } from "../../endpoint/index.js";
-import type { Owner } from "../../rules/approvals/asked.js";
-import { ConclaveError, invalidOptions } from "../../rules/errors.js";
-import { Bulkhead } from "../../rules/http/bulkhead.js";
-import { type Answer, failure } from "../../rules/http/answer.js";
-import { parseAsking, parseEntry, parseErasure, type Parts, partsOf, parseWithdrawal } from "../../rules/http/body.js";
-import { type BodyLabel, type Call, type ListCall, type Role, tooLarge } from "../../rules/http/call.js";
-import { approvalPartsOf } from "../approvals/parts.js";
-import { Filter } from "../approvals/filter.js";
-import { submitAs, withdrawAs } from "../approvals/owned_requests.js";
-import type { AskedApproval } from "../approvals/result.js";
-import type { ApprovalOptions } from "../approvals/terms.js";
-import { type CallbackHandlers, Callbacks } from "./callbacks.js";
-import { readBody } from "../../rules/util/read_body.js";
+import type { Owner } from "../../../rules/approvals/asked.js";
+import { ConclaveError, invalidOptions } from "../../../rules/errors.js";
+import { Bulkhead } from "../../../rules/http/bulkhead.js";
+import { type Answer, answerWith } from "../../../rules/http/answer.js";
+import { parseAsking, parseEntry, type ReadBody, parseForm, parseWithdrawal } from "../../../rules/http/body.js";
+import type { Call, ListCall, Role } from "../../../rules/http/call.js";
+import { parseErasure } from "../../../rules/http/erasure.js";
+import { type BodyLabel, bytesOf } from "../../../rules/http/request.js";
+import { Filter } from "../../approvals/filter.js";
+import type { ApprovalParts } from "../../approvals/parts.js";
+import { submitAs, withdrawAs } from "../../approvals/owned_requests.js";
+import type { AskedApproval } from "../../approvals/result.js";
+import type { ApprovalOptions } from "../../approvals/terms.js";
+import type { AgentHost } from "../extension.js";
+import { type ApprovalCallback, Callbacks } from "./callbacks.js";
 import { LongPolls } from "./long_polls.js";
-import type { KeptApprovals } from "./receipts/kept_approvals.js";
-import { ListingCheck } from "./receipts/listing_check.js";
-import type { OperatorCalls } from "./receipts/operator_calls.js";
+import type { KeptApprovals } from "../receipts/kept_approvals.js";
+import type { ListingCheck } from "../receipts/listing_check.js";
+import type { OperatorCalls } from "../receipts/operator_calls.js";
 
 const WAITS_MAX = 256;
 /** Above the limit for long polls, so that those can never block a withdrawal. */
@@ -37,31 +38,33 @@ export const ALL_OWNERS: readonly Owner[] = ["app", "http"];
 
 type Body = ReadableStream<Uint8Array> | null;
 
-interface Host extends CallbackHandlers {
-  /** Opens the agent, and keeps it open until `action` ends. */
-  use<T>(action: (endpoint: Endpoint) => Promise<T>): Promise<T>;
-  readonly kept: KeptApprovals;
-  readonly operator: OperatorCalls;
-}
+type Host = AgentHost<{ readonly parts: ApprovalParts; readonly listing: ListingCheck }>;
 
 export class HttpApprovals {
   readonly callbacks: Callbacks;
   readonly #host: Host;
-  readonly #listing = new ListingCheck();
+  readonly #kept: KeptApprovals;
+  readonly #operator: OperatorCalls;
   readonly #longPolls = new LongPolls();
   readonly #calls = new Bulkhead(CALLS_MAX, `the agent is answering ${CALLS_MAX} calls`);
   readonly #waiting = new Bulkhead(WAITS_MAX, `${WAITS_MAX} calls are waiting: call without \`wait\`, or later`);
   readonly #lists = new Bulkhead(LISTS_MAX, `the agent is reading ${LISTS_MAX} lists`);
   readonly #bytes = new Bulkhead(BODY_BYTES_MAX, "the agent is busy with the files of other calls");
 
-  constructor(storage: ObjectStorage, host: Host) {
+  constructor(
+    host: Host,
+    kept: KeptApprovals,
+    operator: OperatorCalls,
+    approvalCallback: () => ApprovalCallback | undefined,
+  ) {
     this.#host = host;
-    this.callbacks = new Callbacks(storage, host);
+    this.#kept = kept;
+    this.#operator = operator;
+    this.callbacks = new Callbacks(host.storage, { approvalCallback, onError: host.report });
   }
 
   /** Call it when the endpoint opens. Ends each long poll as soon as its outcome is stored: a slow handler of the app can delay `ended`. */
-  opened(endpoint: Endpoint): void {
-    const sentRequests = approvalPartsOf(endpoint).sentRequests;
+  watch({ endpoint, sentRequests }: ApprovalParts): void {
     const endIfDecided = async (key: string): Promise<void> => {
       if ((await sentRequests.find(key))?.ending !== undefined) this.#longPolls.ended(key);
     };
@@ -79,35 +82,30 @@ export class HttpApprovals {
     this.callbacks.ended(key);
   }
 
-  async answer(call: Call, body: Body, role: Role): Promise<Answer> {
+  answer(call: Call, body: Body, role: Role): Promise<Answer> {
     const owners = role === "operator" ? ALL_OWNERS : (["http"] as const);
-    try {
-      return { status: 200, body: await this.#calls.run(1, () => this.#perform(call, body, owners)) };
-    } catch (thrown) {
-      if (thrown instanceof ConclaveError) return failure(thrown);
-      throw thrown;
-    }
+    return answerWith(() => this.#calls.run(1, () => this.#perform(call, body, owners)));
   }
 
   /** `owners` are those whose requests the call may read. Asking and withdrawing always act for `http`. */
   #perform(call: Call, body: Body, owners: readonly Owner[]): Promise<object> {
-    const { kept, operator } = this.#host;
-    if (call.kind === "list") return this.#lists.run(1, () => pageOf(kept, owners, call));
-    if (call.kind === "copy") return this.#lists.run(1, () => operator.copy(call));
+    if (call.kind === "list") return this.#lists.run(1, () => pageOf(this.#kept, owners, call));
+    if (call.kind === "copy") return this.#lists.run(1, () => this.#operator.copy(call));
     if (call.kind === "restore")
-      return this.#withParts(call.body, body, async (parts) => {
-        const entry = parseEntry(parts);
-        await this.#host.use((endpoint) => this.#listing.require(endpoint));
-        return operator.restore(entry);
+      return this.#withBody(call.body, body, async (read) => {
+        const entry = parseEntry(read);
+        await this.#host.use(({ listing }) => listing.require());
+        return this.#operator.restore(entry);
       });
-    if (call.kind === "erase") return this.#withParts(call.body, body, (parts) => operator.erase(parseErasure(parts)));
-    if (call.kind === "withdraw") return this.#withParts(call.body, body, (parts) => this.#withdraw(parts));
+    if (call.kind === "erase")
+      return this.#withBody(call.body, body, ({ json }) => this.#host.erase(parseErasure(json)));
+    if (call.kind === "withdraw") return this.#withBody(call.body, body, (read) => this.#withdraw(read));
     // A Worker of a later version may have made the call.
     if (!["find", "request"].includes(call.kind))
       throw new ConclaveError("unavailable", "the agent is being upgraded", { retryable: true });
     // A call that cannot wait is refused before it asks anybody.
     return this.#waiting.run(call.waitMs > 0 ? 1 : 0, async () => {
-      const key = call.kind === "find" ? call.key : await this.#withParts(call.body, body, (parts) => this.#ask(parts));
+      const key = call.kind === "find" ? call.key : await this.#withBody(call.body, body, (read) => this.#ask(read));
       return this.#longPolls.during(key, call.waitMs, async (isEnded) => {
         // No approval stays in memory during the wait, and its addressees' states change meanwhile.
         if (call.waitMs > 0 && (await this.#isOpen(owners, key))) await isEnded;
@@ -116,20 +114,20 @@ export class HttpApprovals {
     });
   }
 
-  #withParts<T>(label: BodyLabel, body: Body, work: (parts: Parts) => Promise<T>): Promise<T> {
-    return this.#bytes.run(label.bytesMax, async () => work(await read(label, body)));
+  #withBody<T>(label: BodyLabel, body: Body, work: (read: ReadBody) => Promise<T>): Promise<T> {
+    return this.#bytes.run(label.bytesMax, async () => work(await readAll(label, body)));
   }
 
   /** Returns the request's key. */
-  #ask(parts: Parts): Promise<string> {
-    const { to, state, options: given } = parseAsking(parts);
+  #ask(read: ReadBody): Promise<string> {
+    const { to, state, options: given } = parseAsking(read);
     const options = given as unknown as ApprovalOptions;
     const { key } = options;
-    return this.#host.use(async (endpoint) => {
-      const result = await submitAs(approvalPartsOf(endpoint), "http", to, options);
+    return this.#host.use(async ({ parts }) => {
+      const { sentRequests } = parts;
+      const result = await submitAs(parts, "http", to, options);
       // Only now, so that a refused call cannot replace the `state` of the request that has its key.
       if (result === undefined && state !== undefined) {
-        const sentRequests = approvalPartsOf(endpoint).sentRequests;
         this.callbacks.expect(key, (await sentRequests.get(key)).request.hash, state);
         // A quick result may have been dispatched already.
         if ((await sentRequests.get(key)).ending !== undefined) this.callbacks.ended(key);
@@ -138,18 +136,18 @@ export class HttpApprovals {
     });
   }
 
-  async #withdraw(parts: Parts): Promise<object> {
-    const { key, ...options } = parseWithdrawal(parts);
-    await this.#host.use((endpoint) => withdrawAs(approvalPartsOf(endpoint), "http", key as string, options));
+  async #withdraw(read: ReadBody): Promise<object> {
+    const { key, ...options } = parseWithdrawal(read);
+    await this.#host.use(({ parts }) => withdrawAs(parts, "http", key as string, options));
     return this.#view(["http"], key as string);
   }
 
   async #isOpen(owners: readonly Owner[], key: string): Promise<boolean> {
-    return (await this.#host.kept.find(owners, key))?.status === "open";
+    return (await this.#kept.find(owners, key))?.status === "open";
   }
 
   async #view(owners: readonly Owner[], key: string): Promise<object> {
-    const found = await this.#host.kept.find(owners, key);
+    const found = await this.#kept.find(owners, key);
     if (found === undefined) throw new ConclaveError("not-found", "you have asked for no approval with this key");
     return { ...viewOf(found), receipt: await (await found.result?.receipt())?.text() };
   }
@@ -185,11 +183,11 @@ async function pageOf(kept: KeptApprovals, owners: readonly Owner[], call: ListC
   return { approvals, next: null };
 }
 
-async function read({ format, contentType, bytesMax }: BodyLabel, body: Body): Promise<Parts> {
-  const bytes = await readBody(body, bytesMax);
-  if (bytes === undefined) throw tooLarge("the body", bytesMax);
+async function readAll(label: BodyLabel, body: Body): Promise<ReadBody> {
+  const { format, contentType } = label;
+  const bytes = await bytesOf(body, label);
   if (format === "json") return { json: new Uint8Array(await bytes.arrayBuffer()), files: [] };
   const form = new Response(bytes, { headers: { "content-type": contentType } }).formData();
   // Expected: the TypeError of `formData`.
-  return partsOf(await form.catch(() => Promise.reject(invalidOptions("the body is not a valid form"))));
+  return parseForm(await form.catch(() => Promise.reject(invalidOptions("the body is not a valid form"))));
 }

@@ -1,28 +1,27 @@
 /**
- * Delivers the results of ended approvals to their owners, at least once: to the HTTP API, or to an `AgentObject`'s `onApproval`,
- * whose reply it posts. Start at `handleAll`.
+ * When an approval ends, the call that asked for it is long over, and the object may be reset at any time. This file delivers each result
+ * to its owner at least once: to the HTTP API, or to `onApproval`, whose reply it posts. Start at `handleAll`.
  *
  * The index `handOver` is a durable queue of the undelivered results, sorted by due time. Causers are served round robin. The
  * retry is scheduled before the handler runs and removed after it has succeeded, so a crash loses no result. A receipt is stored
  * as soon as its approval has ended, and is dated before the handler runs.
  */
-import type { Endpoint } from "../../endpoint/index.js";
-import { type Asked, belongsTo, idsOf, handingOver, INDEX, partyAt } from "../../rules/approvals/asked.js";
-import { LIMITS } from "../../rules/limits.js";
-import type { Fields } from "../../rules/log/line.js";
-import { RoundRobin } from "../../rules/object/round_robin.js";
-import { isHandedOver } from "../../rules/receipts/stage.js";
-import { CoalescingTask } from "../../rules/util/coalescing_task.js";
-import { Deferred } from "../../rules/util/deferred.js";
-import { approvalPartsOf } from "../approvals/parts.js";
-import { sendReply } from "../approvals/sending.js";
-import { type ApprovalResult, resultOf } from "../approvals/result.js";
-import type { SentRequests } from "../approvals/sent_requests.js";
-import { firstTime, scan, timeIn } from "../tables/table.js";
-import { withTimeout } from "../serve/timeout.js";
-import type { Reply } from "../serve/reply.js";
-import type { RunExclusive } from "../serve/server.js";
-import type { KeptApprovals } from "./receipts/kept_approvals.js";
+import { type Asked, belongsTo, idsOf, handingOver, INDEX, partyAt } from "../../../rules/approvals/asked.js";
+import { LIMITS } from "../../../rules/limits.js";
+import type { Fields } from "../../../rules/log/line.js";
+import { RoundRobin } from "../../../rules/object/round_robin.js";
+import { isHandedOver } from "../../../rules/receipts/stage.js";
+import { CoalescingTask } from "../../../rules/util/coalescing_task.js";
+import { Deferred } from "../../../rules/util/deferred.js";
+import { sendReply } from "../../approvals/sending.js";
+import type { ApprovalParts } from "../../approvals/parts.js";
+import { type ApprovalResult, resultOf } from "../../approvals/result.js";
+import { firstTime, scan, timeIn } from "../../tables/table.js";
+import { withTimeout } from "../../serve/timeout.js";
+import type { Reply } from "../../serve/reply.js";
+import type { RunExclusive } from "../../serve/server.js";
+import type { WorkQueue } from "../extension.js";
+import type { KeptApprovals } from "../receipts/kept_approvals.js";
 
 /** The delay for work that is long overdue when the agent closes. The store is then failing, which must not cause a busy loop. */
 const OVERDUE_WAIT_MS = 10_000;
@@ -38,10 +37,9 @@ export interface ApprovalHandlers {
   onError(error: unknown, ids?: Fields): void;
 }
 
-export class ResultDispatcher {
-  readonly #endpoint: Endpoint;
+export class ResultDispatcher implements WorkQueue {
+  readonly #parts: ApprovalParts;
   readonly #handlers: ApprovalHandlers;
-  readonly #sentRequests: SentRequests;
   readonly #kept: KeptApprovals;
   readonly #runExclusive: RunExclusive;
   readonly #roundRobin = new RoundRobin();
@@ -50,13 +48,16 @@ export class ResultDispatcher {
   readonly #receiptWrites = new CoalescingTask(() => this.#writeReceipts());
   #changed = new Deferred();
 
-  constructor(endpoint: Endpoint, kept: KeptApprovals, handlers: ApprovalHandlers, runExclusive: RunExclusive) {
-    this.#endpoint = endpoint;
+  constructor(parts: ApprovalParts, kept: KeptApprovals, handlers: ApprovalHandlers, runExclusive: RunExclusive) {
+    this.#parts = parts;
     this.#kept = kept;
     this.#handlers = handlers;
     this.#runExclusive = runExclusive;
-    this.#sentRequests = approvalPartsOf(endpoint).sentRequests;
-    this.#sentRequests.watch((key) => {
+  }
+
+  /** From now on it notices each approval that ends, and stores its receipt. */
+  start(): void {
+    this.#parts.sentRequests.watch((key) => {
       this.#changed.resolve();
       if (key !== undefined) this.#changedKeys.add(key);
       void this.#receiptWrites.run();
@@ -85,12 +86,8 @@ export class ResultDispatcher {
 
   /** When the endpoint must open again if no post arrives, in milliseconds since the epoch. */
   async dueAt(): Promise<number> {
-    const endpoint = this.#endpoint;
-    const times = [
-      firstTime(endpoint, INDEX.due),
-      firstTime(endpoint, INDEX.handOver),
-      approvalPartsOf(endpoint).outbox.dueAt(),
-    ];
+    const { endpoint, outbox } = this.#parts;
+    const times = [firstTime(endpoint, INDEX.due), firstTime(endpoint, INDEX.handOver), outbox.dueAt()];
     const waitMs = Math.min(...(await Promise.all(times))) - endpoint.now();
     return Date.now() + (waitMs < -OVERDUE_WAIT_MS ? OVERDUE_WAIT_MS : waitMs);
   }
@@ -100,17 +97,17 @@ export class ResultDispatcher {
     for (const key of this.#changedKeys) {
       this.#changedKeys.delete(key);
       // `#handle` writes the receipt if this fails.
-      await this.#sentRequests
+      await this.#parts.sentRequests
         .find(key)
-        .then((asked) => asked?.handOver && this.#kept.writeReceipt(this.#endpoint, asked))
-        .catch(this.#endpoint.log.onFailure("storing a receipt", { key }));
+        .then((asked) => asked?.handOver && this.#kept.writeReceipt(this.#parts, asked))
+        .catch(this.#parts.endpoint.log.onFailure("storing a receipt", { key }));
     }
   }
 
   async #due(without: ReadonlySet<string>): Promise<{ key: string; party: string }[]> {
     const due = [];
-    const now = this.#endpoint.now();
-    for await (const entry of scan(this.#endpoint, INDEX.handOver)) {
+    const now = this.#parts.endpoint.now();
+    for await (const entry of scan(this.#parts.endpoint, INDEX.handOver)) {
       if (timeIn(entry) > now || due.length === DUE_MAX) break;
       if (!without.has(entry.target)) due.push({ key: entry.target, party: partyAt(entry.sortKey) });
     }
@@ -119,29 +116,27 @@ export class ResultDispatcher {
 
   async #handle(key: string): Promise<void> {
     // Gives the outbox the outcome before the handler's reply. It does not wait for the posts, so no addressee delays another's result.
-    const { asked } = await approvalPartsOf(this.#endpoint).asker.reconcile(key);
-    const { stage } = await this.#kept.keepReceipt(this.#endpoint, asked);
+    const { asked } = await this.#parts.asker.reconcile(key);
+    const { stage } = await this.#kept.keepReceipt(this.#parts, asked);
     if (!isHandedOver(stage) && belongsTo(asked, "http")) this.#handlers.onHttpResult(key);
     if (!isHandedOver(stage) && belongsTo(asked, "app")) await this.#callApp(key, asked);
-    await this.#kept.handedOver(this.#endpoint, asked);
+    await this.#kept.handedOver(this.#parts, asked);
     // The values stay until the outbox has the outcome.
     if (asked.pass !== undefined)
-      await this.#sentRequests.change(key, (stored) => handingOver(stored, this.#endpoint.now()));
+      await this.#parts.sentRequests.change(key, (stored) => handingOver(stored, this.#parts.endpoint.now()));
   }
 
   async #callApp(key: string, asked: Asked): Promise<void> {
-    const endpoint = this.#endpoint;
+    const { endpoint } = this.#parts;
     const result = resultOf(this.#kept, asked, asked.handOver?.attempts !== 0) as ApprovalResult;
     const reply = await this.#runExclusive(async () => {
-      await this.#sentRequests.change(key, (stored) => handingOver(stored, endpoint.now()));
+      await this.#parts.sentRequests.change(key, (stored) => handingOver(stored, endpoint.now()));
       endpoint.log.debug("onApproval called", idsOf(asked));
       return withTimeout(endpoint.clock, "onApproval", () => this.#handlers.onApproval(result));
     });
     // Throwing would run `onApproval` again.
     if (reply !== undefined)
-      await sendReply(approvalPartsOf(endpoint), asked, reply).catch((error: unknown) =>
-        this.#handlers.onError(error, idsOf(asked)),
-      );
+      await sendReply(this.#parts, asked, reply).catch((error: unknown) => this.#handlers.onError(error, idsOf(asked)));
     endpoint.log.debug("onApproval finished", idsOf(asked));
   }
 }

@@ -1,19 +1,20 @@
 /**
- * Refuses the approval requests that others send to an `AgentObject`, which asks for approvals but decides none (decision 0063).
+ * An `ApprovalAgent` asks for approvals, but decides none. Somebody who asks it by mistake would wait until the request expires, so it
+ * refuses such requests at once.
  *
- * The answer is an ordinary rejection with a note, so the asker's call settles at once. It is sent as the reply to the request's post,
- * and nothing is stored in the endpoint's values.
+ * The answer is an ordinary rejection with a note. It is sent as the reply to the request's post, and nothing is stored in the
+ * endpoint's values.
  */
-import type { Endpoint, ObjectStorage } from "../../endpoint/index.js";
-import { partyOf } from "../../rules/addresses.js";
-import { approvalContent } from "../../rules/approvals/format.js";
-import { readContent } from "../../rules/content/read.js";
-import { isoTime, parseStatement } from "../../rules/content/statement.js";
-import { ConclaveError } from "../../rules/errors.js";
-import { NO_REFUSALS, planRefusal, type Refusals } from "../../rules/object/refusals.js";
-import type { Content, Message } from "../../rules/types.js";
-import { checkAuthored, signStatement } from "../receipt/statements.js";
-import type { MessageContext } from "../serve/types.js";
+import type { Endpoint, ObjectStorage } from "../../../endpoint/index.js";
+import { partyOf } from "../../../rules/addresses.js";
+import { approvalContent } from "../../../rules/approvals/format.js";
+import { readContent } from "../../../rules/content/read.js";
+import { isoTime, parseStatement } from "../../../rules/content/statement.js";
+import { ConclaveError } from "../../../rules/errors.js";
+import { NO_REFUSALS, planRefusal, type Refusals } from "../../../rules/object/refusals.js";
+import type { Content, Message } from "../../../rules/types.js";
+import { checkAuthored, signStatement } from "../../receipt/statements.js";
+import type { MessageContext } from "../../serve/types.js";
 
 const KEY = "conclave.refusals";
 

@@ -1,17 +1,19 @@
 /**
- * The route from which a user's devices read that user's ended approvals. It runs in the app's Worker: it checks the origin and the
- * login, and then calls the agent's object. `app/approvals/history.ts` is its client. Decision 0068 gives the reasons.
+ * A user's new device is not in the conversations in which her earlier approvals ended. It reads them from this route instead.
+ *
+ * The route runs in the app's Worker: it checks the origin and the login, and then calls the agent's object. `app/approvals/history.ts`
+ * is its client.
  */
 import { env } from "cloudflare:workers";
-import { createLog, withDeadline } from "../../endpoint/index.js";
-import { isUserId } from "../../rules/addresses.js";
-import { ConclaveError, type ErrorCode } from "../../rules/errors.js";
-import { type Answer, failure, workerFailure } from "../../rules/http/answer.js";
-import { originProblem } from "../../rules/http/origins.js";
-import { errorFields } from "../../rules/log/line.js";
-import type { UserAddress } from "../../rules/types.js";
-import { abortable } from "../../rules/util/abort.js";
-import type { Caller } from "./route.js";
+import { createLog, withDeadline } from "../../../endpoint/index.js";
+import { isUserId } from "../../../rules/addresses.js";
+import { ConclaveError, type ErrorCode } from "../../../rules/errors.js";
+import { type Answer, failure, workerFailure } from "../../../rules/http/answer.js";
+import { originProblem } from "../../../rules/http/origins.js";
+import { errorFields } from "../../../rules/log/line.js";
+import type { UserAddress } from "../../../rules/types.js";
+import { abortable } from "../../../rules/util/abort.js";
+import type { Caller } from "../program_route.js";
 
 export const HISTORY_PATH = /^\/conclave\/approvals\/mine\/?$/;
 

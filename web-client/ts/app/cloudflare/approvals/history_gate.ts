@@ -1,8 +1,8 @@
-/** The checks of the history route that only the agent's object can make: it alone sees all calls, and knows the agent's options. */
-import { ConclaveError } from "../../rules/errors.js";
-import { type Answer, failure } from "../../rules/http/answer.js";
-import { UserRateLimit } from "../../rules/http/user_rate_limit.js";
-import type { UserAddress } from "../../rules/types.js";
+/** The Worker cannot make two checks of the history route: only the agent's object sees all calls of a user, and knows the agent's options. */
+import { ConclaveError } from "../../../rules/errors.js";
+import { type Answer, failure } from "../../../rules/http/answer.js";
+import { UserRateLimit } from "../../../rules/http/user_rate_limit.js";
+import type { UserAddress } from "../../../rules/types.js";
 
 const PAGES_PER_MINUTE = 60;
 

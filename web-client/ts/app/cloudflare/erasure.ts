@@ -1,0 +1,64 @@
+/**
+ * A user can demand that her data is deleted, and an `AgentObject` has some: her conversations, her list of devices, her budget, and
+ * whatever a former agent has stored. `conclave operate erase-user` retires her devices, and then calls `eraseUser` until it is done.
+ *
+ * A call has limited CPU time, so it erases only a part. Every step is safe to repeat.
+ */
+import type { ObjectStorage } from "../../endpoint/index.js";
+import type { Erased, Erasure } from "../../rules/http/erasure.js";
+import type { ClientParts } from "../parts.js";
+import { forgetCounted } from "../users/judge.js";
+import type { ErasureShare, OpenExtension } from "./extension.js";
+import { StoredLineage } from "./lineage.js";
+import type { ReplyBudget } from "./reply_budget.js";
+
+/** How many conversations one call forgets. */
+const AT_ONCE = 32;
+
+interface OpenAgent {
+  readonly parts: ClientParts;
+  readonly budget: ReplyBudget;
+  readonly extension: OpenExtension;
+}
+
+export function eraseUser(storage: ObjectStorage, agent: OpenAgent, erasure: Erasure): Promise<Erased> {
+  return agent.extension.erase(erasure, async (share) => {
+    const forgotten = await forgetConversations(agent.parts, erasure, share);
+    if (!forgotten.isDone) return forgotten;
+    agent.budget.forget(erasure.user);
+    // A former agent's store never opens again, so it can only go as a whole. A mistyped id must not cost it.
+    const lineage = new StoredLineage(storage);
+    const isKnown = erasure.devices.length > 0 || share.knowsUser();
+    if (!isKnown || lineage.deletionDueAt === Infinity) return forgotten;
+    lineage.deleteSome();
+    return { ...forgotten, isDone: false };
+  });
+}
+
+/** The last call also deletes the values that name her. */
+async function forgetConversations(
+  { endpoint, directory }: ClientParts,
+  { user, devices: listed }: Erasure,
+  share: ErasureShare,
+): Promise<Erased> {
+  const stored = (await directory.stored(user))?.map(({ agent }) => agent) ?? [];
+  // A restored Registry lacks the devices that are younger than its backup, and so does a list that was stored since.
+  const devices = [...new Set([...listed, ...stored, ...(await directory.storedDevicesOf(user))])];
+  directory.stopStoring(user, devices);
+  let conversations = 0;
+  for (const device of devices) {
+    // A wrong list must not cost another user his conversation.
+    const owner = await directory.storedUserOf(device);
+    if (owner !== undefined && owner !== user) continue;
+    if (conversations === AT_ONCE) return { isDone: false, conversations };
+    await share.clear(device);
+    await endpoint.forget(device);
+    await forgetCounted(endpoint, device);
+    await directory.forgetDevice(device);
+    if (owner !== undefined) conversations += 1;
+  }
+  // Until her conversations were gone, a reply could still wait for her devices.
+  await share.clear(user);
+  await directory.forgetUser(user);
+  return { isDone: true, conversations };
+}

@@ -1,0 +1,55 @@
+/**
+ * The backend cannot reach into an agent's object, so `conclave operate erase-user` needs a route in the app's Worker to erase a user
+ * there. This is that route. `erasure.ts` does the work.
+ */
+import type { Answer } from "../../rules/http/answer.js";
+import { type Erasure, parseErasure } from "../../rules/http/erasure.js";
+import { bytesOf, labelOf, parametersOf, wrongMethod } from "../../rules/http/request.js";
+import { answerProgram, type Caller } from "./program_route.js";
+
+/** Released commands call this path. */
+const ERASE_PATH = /^\/conclave\/approvals\/erase\/?$/;
+
+/** The options of {@link routeOperator}. */
+export interface RouteOperatorOptions {
+  /**
+   * Returns the agent in which the operator may erase, or `null`. `agent` is the object's name for `getByName`: never take it from the
+   * request unchecked. The request has no body and no cookies. A `user` is refused. See {@link agentWithSecret}.
+   */
+  readonly authenticateOperator: (request: Request) => Caller | Promise<Caller>;
+}
+
+interface Agents {
+  getByName(name: string): { conclaveErase(erasure: Erasure): Promise<Answer> };
+}
+
+/**
+ * Lets `conclave operate erase-user` erase a user's conversations from an {@link AgentObject}. `agents` is the binding of its class.
+ * Resolves with `null` for every other request, and has then not read its body.
+ *
+ * For an `ApprovalAgent`, call `routeApprovals` instead. It serves this call too, and also lets the commands copy and delete receipts.
+ *
+ * @example
+ * ```ts
+ * const authenticateOperator = agentWithSecret("shouter", env.CONCLAVE_OPERATOR_TOKEN);
+ * return (await routeOperator(request, env.Shouter, { authenticateOperator })) ?? myApp(request);
+ * ```
+ */
+export async function routeOperator(
+  request: Request,
+  agents: { getByName(name: string): object },
+  options: RouteOperatorOptions,
+): Promise<Response | null> {
+  const url = new URL(request.url);
+  if (!ERASE_PATH.test(url.pathname)) return null;
+  return answerProgram(request, {
+    roles: [{ role: "operator", authenticate: options.authenticateOperator }],
+    async answer(agent) {
+      if (request.method !== "POST") throw wrongMethod(request.method, url);
+      parametersOf(url);
+      const body = await bytesOf(request.body, labelOf(request.headers));
+      const erasure = parseErasure(new Uint8Array(await body.arrayBuffer()));
+      return (agents as Agents).getByName(agent).conclaveErase(erasure);
+    },
+  });
+}
