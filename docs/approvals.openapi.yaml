@@ -261,7 +261,7 @@ components:
 
     AddresseeState:
       type: object
-      description: "`troubleshooting.md` explains each state and reason. None says that a person has read the request."
+      description: "`find-a-request.md` explains each state and reason. None says that a person has read the request."
       required: [address, state]
       additionalProperties: false
       properties:

@@ -11,7 +11,7 @@ import fs from "node:fs";
 import { after, afterEach, before, describe, test } from "node:test";
 import { groupId, privateMessage } from "../support/envelopes.mjs";
 import { Machine, texts } from "../support/machine.mjs";
-import { operate } from "../support/operator.mjs";
+import { operate, OPERATOR } from "../support/operator.mjs";
 import { root } from "../support/project.mjs";
 import { Stage } from "../support/sample_stage.mjs";
 import { LOCAL, read, samplesOf, sampleWith, startProgram } from "../support/samples.mjs";
@@ -263,13 +263,36 @@ const SCRIPTS = {
       assert.equal(valueOf("result").verified, true);
     },
   },
+  "docs/operations.md": {
+    routeErasure: async (code) => {
+      const call = await stage.startObject(
+        "operator",
+        `${code}
+        import { AgentObject } from "@conclave/client/cloudflare";
+        class Sample extends AgentObject {
+          async erase(secret, token) {
+            const headers = { authorization: "Bearer " + token, "content-type": "application/json" };
+            const body = JSON.stringify({ user: "user:nobody", devices: [], receipts: false });
+            const request = new Request("https://app.example/conclave/approvals/erase", { method: "POST", headers, body });
+            return (await routeErasure(request, { Shouter: this.env.AGENT, CONCLAVE_OPERATOR_TOKEN: secret })).status;
+          }
+        }`,
+      );
+      const secret = OPERATOR.CONCLAVE_OPERATOR_TOKEN;
+      assert.equal(await call("erase", secret, "a guess"), 401);
+      assert.equal(await call("erase", secret, secret), 200);
+    },
+  },
   "docs/own-worker.md": {
     routeConclave: [
       "release/own_worker",
       "the Worker's own agent gets its name, sleeps, and is woken by a user's post",
     ],
     "Time for the report": async (code) => {
-      const call = await stage.startObject("clock", withMethods(code));
+      const call = await stage.startObject(
+        "clock",
+        `import { AgentObject } from "@conclave/client/cloudflare"; class Sample extends AgentObject { ${code} }`,
+      );
       await call("remind", "agent:bob", "monday");
       await hasText(bob, "agent:clock", "Time for the report");
     },
