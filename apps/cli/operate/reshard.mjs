@@ -10,8 +10,9 @@ import { Refusal } from "./deployment.mjs";
 
 export const SHARDS_MAX = 64;
 
-/** The bytes of a shard that are copied in a second: of small or archived envelopes, and of large ones (docs/decisions/0083-reshard.md). */
+/** The bytes of a shard that are copied in a second, if its envelopes are small or archived (docs/decisions/0083-reshard.md). */
 const SLOW_RATE = 1.5e6;
+/** The same for large envelopes. */
 const FAST_RATE = 15e6;
 
 /** The command `reshard`. */

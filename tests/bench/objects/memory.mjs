@@ -6,8 +6,9 @@ import { eventually, MIB } from "./stage.mjs";
 
 const MIB_MAX = 64;
 
-/** The large messages of three users, and the nested notices that fill the room of each of eight. */
+/** The large messages of three users. */
 const MESSAGES = 207;
+/** The nested notices that fill the room of each of eight users. */
 const NOTICES = 32;
 
 export async function measure(stage) {

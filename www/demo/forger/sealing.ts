@@ -14,8 +14,9 @@ import { agree, encode, join, keyInfo, uint32 } from "./bytes.js";
 const KEY_WRAP = "ECDH-ES+A256KW";
 const TAG_BYTES = 16;
 const BLOCK_BYTES = 256;
-/** The first byte of a list of messages, and that of the hint for a proposal (`binding/message.rs`). */
+/** The first byte of a list of messages (`binding/message.rs`). */
 const MESSAGES = 0x06;
+/** The first byte of the hint for a proposal. */
 const PROPOSAL = 0x01;
 /** The first byte of a packed message. */
 const PACKED = 0x80;
