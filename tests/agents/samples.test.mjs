@@ -90,6 +90,12 @@ const SCRIPTS = {
     "alice.export": ["agents/readme", "the README's two programs talk"],
     "serve(bob": ["agents/readme", "the README's two programs talk"],
   },
+  "apps/approvals/README.md": {
+    '"order-17"': async (code) => {
+      await Promise.all([stage.run(code), approve("user:ann", "agent:cashier")]);
+      await stage.prints(/refund \{ euros: 40 \}/);
+    },
+  },
   "docs/agents.md": {
     "clerk.db": (code) =>
       stage.runDuring(code, {}, async () => {

@@ -60,7 +60,11 @@ describe("the site's content", () => {
   test("every guide, decision, package README and changelog can be searched", () => {
     const searched = new Set(JSON.parse(read("target/site/docs/search.json")).map(({ id }) => id));
     const files = fs.globSync(
-      ["{docs,examples}/**/*.md", "{apps/*,web-client}/CHANGELOG.md", "{apps/agent,apps/cli,web-client}/README.md"],
+      [
+        "{docs,examples}/**/*.md",
+        "{apps/*,web-client}/CHANGELOG.md",
+        "{apps/agent,apps/approvals,apps/cli,web-client}/README.md",
+      ],
       { cwd: inCheckout("."), exclude: ["**/node_modules"] },
     );
     assert.deepEqual(

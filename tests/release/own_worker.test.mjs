@@ -159,6 +159,26 @@ describe("the backend in an app's own Worker", () => {
     assert.equal(await erin.run(take), "WAKE UP");
   });
 
+  test("a user writes to another in the view of their conversation, and its export is valid", async () => {
+    const [uma, vic] = await Promise.all([open({ credential: "uma" }), open({ credential: "vic" })]);
+    const address = await uma.run(async (endpoint, _, { addressWith, conversation }) => {
+      const address = await addressWith(endpoint, ["user:vic"]);
+      await conversation(endpoint, address).send("hello");
+      return address;
+    });
+    assert.equal(await vic.run(take), "hello");
+    const exported = async (endpoint, address) => ({
+      text: await (await endpoint.export(address)).text(),
+      key: await endpoint.registryKey(),
+    });
+    const { verify } = await import(pathToFileURL(user.file("node_modules/@conclave/client/dist/verify.js")));
+    await until("the post to be in a valid export", async () => {
+      const { text, key } = await uma.run(exported, address);
+      const { verified, posts } = await verify(new Blob([text]), key);
+      return verified && posts.length === 1;
+    });
+  });
+
   test("a file that one user uploads under the prefix reaches another", async () => {
     const [gina, hans] = await Promise.all([open({ credential: "gina" }), open({ credential: "hans" })]);
     const part = await gina.run((endpoint) => endpoint.attach(new File(["the quote"], "quote.txt")));

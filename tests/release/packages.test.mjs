@@ -57,9 +57,13 @@ describe("the release", () => {
 
   // Bun asks the registry for a dependency of an archive even if the archive bundles it.
   test("makes no package manager fetch one of its own names", () => {
-    for (const { dependencies, optionalDependencies } of PACKAGES.map(manifestOf)) {
+    for (const manifest of PACKAGES.map(manifestOf)) {
+      const { dependencies, optionalDependencies, peerDependencies = {}, peerDependenciesMeta } = manifest;
+      const peers = Object.keys(peerDependencies).filter((name) => !peerDependenciesMeta?.[name]?.optional);
       assert.deepEqual(
-        Object.keys({ ...dependencies, ...optionalDependencies }).filter((name) => name.includes("conclave")),
+        [...Object.keys({ ...dependencies, ...optionalDependencies }), ...peers].filter((name) =>
+          name.includes("conclave"),
+        ),
         [],
       );
     }
@@ -76,6 +80,22 @@ describe("the release", () => {
     await user.run(0, "init", "for-pnpm", "--from", RELEASE, "--no-install");
     for (const name of [...installed].filter((name) => lockOf(name).hasInstallScript)) {
       assert.match(user.read("for-pnpm/pnpm-workspace.yaml"), new RegExp(`^  ${name}: (true|false)$`, "m"));
+    }
+  });
+
+  test("only the starter that asks for approvals gets their package", async () => {
+    for (const [template, names] of Object.entries({
+      react: ["@conclave/approvals", "@conclave/client", "conclave"],
+      plain: ["@conclave/client", "conclave"],
+    })) {
+      await user.run(0, "init", template, "--template", template, "--from", RELEASE, "--no-install");
+      const { dependencies } = JSON.parse(user.read(`${template}/package.json`));
+      assert.deepEqual(
+        Object.keys(dependencies).filter((name) => name.includes("conclave")),
+        names,
+      );
+      const archives = [...names, GATEWAY_PACKAGE].map(archiveName);
+      assert.deepEqual(fs.readdirSync(user.file(`${template}/vendor`)).sort(), archives.sort());
     }
   });
 

@@ -1,30 +1,37 @@
-// Generates the table of download sizes for each package entry in web-client/README.md.
+// Generates the table of download sizes in the README of each library: one row for each entry point.
 //
-//     node web-client/tools/sizes.mjs            writes the table
-//     node web-client/tools/sizes.mjs --check    fails when it is stale, or when the endpoint exceeds its size budget
+//     node web-client/tools/sizes.mjs            writes the tables
+//     node web-client/tools/sizes.mjs --check    fails when one is stale, or when an entry exceeds its size budget
 
 import path from "node:path";
 import zlib from "node:zlib";
 import fs from "node:fs";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
+import { entryPointsOf } from "../../www/build/entry_points.mjs";
 import { put } from "./generated.mjs";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
-const package_ = path.join(root, "target/client-package");
-const MODULE = "conclave_web_client_bg.wasm";
+const MODULE = path.join(root, "target/client-package/dist/conclave_web_client_bg.wasm");
+const READMES = { client: "web-client/README.md", approvals: "apps/approvals/README.md" };
 /** The endpoint's size budget, including module and glue, in KiB after brotli. */
 const ENDPOINT_KIB_MAX = 640;
 /**
- * The budgets of the entries that add code from `app/` to an endpoint. `/app` has all of it, with the check of a receipt.
+ * The budgets of the entries that add code to an endpoint. An entry of the approvals counts with the client's scripts that it imports.
  * @type {Record<string, number>}
  */
-const LAYERED_KIB_MAX = { "./app": 732, "./cloudflare": 711, "./react": 712, "./service-worker": 667 };
+const LAYERED_KIB_MAX = {
+  "@conclave/client/app": 732,
+  "@conclave/client/cloudflare": 711,
+  "@conclave/client/react": 712,
+  "@conclave/client/service-worker": 667,
+  "@conclave/approvals": 732,
+  "@conclave/approvals/cloudflare": 711,
+  "@conclave/approvals/react": 712,
+  "@conclave/approvals/service-worker": 667,
+};
 /** The allowed difference between table and build, in KiB. Covers rounding and compiler versions. */
 const ROUNDING_KIB = 1;
-
-const { exports } = JSON.parse(fs.readFileSync(path.join(package_, "package.json"), "utf8"));
-const entries = Object.entries(exports).filter(([, target]) => typeof target === "object");
 
 /** @param {string} file */
 const brotli = (file) => {
@@ -53,45 +60,48 @@ async function scriptsOf(entry) {
     metafile: true,
     // The module is counted apart.
     external: ["cloudflare:workers", "react", "*.wasm"],
-    absWorkingDir: package_,
+    absWorkingDir: root,
     outdir: "unused",
     logLevel: "error",
   });
-  return Object.keys(metafile.inputs).map((file) => path.join(package_, file));
+  return Object.keys(metafile.inputs).map((file) => path.join(root, file));
 }
 
 /** @param {number} bytes */
 const kib = (bytes) => (bytes / 1024).toFixed(1);
-const rows = ["| import | scripts | module | together |", "|---|---|---|---|"];
-const module = sizeOf(path.join(package_, "dist", MODULE));
-let isTooLarge = false;
-for (const [name, target] of entries) {
-  const scripts = await scriptsOf(path.join(package_, target.default));
-  const own = scripts.map(sizeOf).reduce((one, other) => one + other, 0);
-  // An entry that imports the glue also loads the module.
-  const loads = scripts.some((file) => file.endsWith("conclave_web_client.js")) ? module : 0;
-  rows.push(
-    `| \`@conclave/client${name.slice(1)}\` | ${kib(own)} | ${loads ? kib(loads) : ""} | ${kib(own + loads)} |`,
-  );
-  const kibMax = LAYERED_KIB_MAX[name] ?? ENDPOINT_KIB_MAX;
-  if ((own + loads) / 1024 > kibMax) {
-    console.error(`@conclave/client${name.slice(1)} takes ${kib(own + loads)} KiB of brotli, and may take ${kibMax}`);
-    isTooLarge = true;
+
+/**
+ * Measures each entry point, and fails the script if one exceeds its budget.
+ * @param {keyof typeof READMES} library
+ */
+async function tableOf(library) {
+  const rows = ["| import | scripts | module | together |", "|---|---|---|---|"];
+  for (const [name, entry] of entryPointsOf(library)) {
+    const scripts = await scriptsOf(entry);
+    const own = scripts.map(sizeOf).reduce((one, other) => one + other, 0);
+    // An entry that imports the glue also loads the module.
+    const loads = scripts.some((file) => file.endsWith("conclave_web_client.js")) ? sizeOf(MODULE) : 0;
+    rows.push(`| \`${name}\` | ${kib(own)} | ${loads ? kib(loads) : ""} | ${kib(own + loads)} |`);
+    const kibMax = LAYERED_KIB_MAX[name] ?? ENDPOINT_KIB_MAX;
+    if ((own + loads) / 1024 > kibMax) {
+      console.error(`${name} takes ${kib(own + loads)} KiB of brotli, and may take ${kibMax}`);
+      process.exitCode = 1;
+    }
   }
+  return rows.join("\n");
 }
-const table = rows.join("\n");
-console.error(table);
 
 /** @param {string} text */
 const numbers = (text) => text.match(/\d+\.\d+/g)?.map(Number) ?? [];
 /** @param {string} text */
 const shape = (text) => text.replace(/\d+\.\d+/g, "N");
-put(
-  path.join(root, "web-client/README.md"),
-  "sizes",
-  table,
-  (held, wanted) =>
-    shape(held) === shape(wanted) &&
-    numbers(held).every((number, at) => Math.abs(number - numbers(wanted)[at]) <= ROUNDING_KIB),
-);
-if (isTooLarge) process.exitCode = 1;
+/** @param {string} held @param {string} wanted */
+const isClose = (held, wanted) =>
+  shape(held) === shape(wanted) &&
+  numbers(held).every((number, at) => Math.abs(number - numbers(wanted)[at]) <= ROUNDING_KIB);
+
+for (const library of /** @type {const} */ (["client", "approvals"])) {
+  const table = await tableOf(library);
+  console.error(table);
+  put(path.join(root, READMES[library]), "sizes", table, isClose);
+}

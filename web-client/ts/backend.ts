@@ -2,7 +2,7 @@
  * The backend client: publishes, queries and subscribes to envelopes, without WebAssembly or a store. It runs in
  * windows, workers and Node.
  *
- * @packageDocumentation
+ * @module backend
  */
 export { Backend, type CallOptions, type ConnectOptions } from "./endpoint/backend/backend.js";
 export { Query, type QueryOptions } from "./endpoint/backend/query.js";

@@ -1,9 +1,10 @@
-"use client";
 /**
  * A provider, hooks and the approval card for React 18 and later. They are safe in StrictMode, in hot reloads and on a server.
  *
  * @module react
  */
+"use client";
+
 export type { Approval } from "./app/approvals/approval.js";
 export type { ApprovalFile } from "./app/approvals/result.js";
 export type { ApprovalsState } from "./app/approvals/list.js";

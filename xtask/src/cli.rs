@@ -45,7 +45,7 @@ pub(crate) enum Command {
     Test(TestArguments),
     /// Build the worker, the client package and the site.
     Build(BuildArguments),
-    /// Generate the documentation of sizes and error codes, and the client's API reference.
+    /// Generate the documentation of sizes and error codes, and the API reference.
     Docs,
     /// Generate the Rust types of the wire again, after a change to a .proto file.
     Proto,
@@ -184,7 +184,7 @@ pub(crate) enum Part {
     Agent,
     /// The site, as static files in target/site.
     Site,
-    /// The client's reference, which the site then serves as /reference/.
+    /// The API reference, which the site then serves as /reference/.
     Reference,
     /// The browser store with the shared store tests, in target/store-suite. Built only when named.
     StoreSuite,

@@ -1,4 +1,4 @@
-//! `cargo xtask docs`: writes the generated documentation pages and the client's API reference.
+//! `cargo xtask docs`: writes the generated documentation pages and the API reference.
 //!
 //! Tests run the same scripts with `--check`.
 

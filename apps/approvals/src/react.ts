@@ -1,9 +1,10 @@
-"use client";
 /**
  * The approval card and its hook, for React 18 and later. Use them inside the `ConclaveProvider` of `@conclave/client/react`.
  *
  * @module approvals/react
  */
+"use client";
+
 export {
   type Approval,
   ApprovalCard,

@@ -1,4 +1,4 @@
-//! Generates the client's API reference with TypeDoc into `target/reference`, which is served as `/reference/`.
+//! Generates the API reference of the client and the approvals with TypeDoc into `target/reference`, which is served as `/reference/`.
 
 use crate::{children, progress, stamp::Stamp, tools::Tools, workspace::Workspace};
 
@@ -28,7 +28,7 @@ pub(super) fn build(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> 
         return Ok(());
     }
     stamp.forget()?;
-    progress::step("writing the client's reference");
+    progress::step("writing the API reference");
     let mut typedoc = tools.npm_program(&format!("{PROJECT}/node_modules/typedoc/bin/typedoc"))?;
     typedoc.args([
         "--logLevel",

@@ -37,11 +37,11 @@ export class FormerAskers {
 
 /** An asker in `from` counts again, so a page can take back a mistake. */
 export async function rememberAskers(
-  { exemptValues }: Endpoint,
+  endpoint: Endpoint,
   from: readonly AgentAddress[],
   formerly: readonly AgentAddress[],
 ): Promise<void> {
-  await exemptValues.update<AgentAddress[]>(KEY, (stored = []) => {
+  await endpoint.exemptValues.update<AgentAddress[]>(KEY, (stored = []) => {
     const former = [...new Set([...stored, ...formerly])].filter((asker) => !from.includes(asker));
     return former.length > 0 ? former : undefined;
   });

@@ -79,7 +79,7 @@ function differences(approval: VerifiedApproval, report: ReceiptReport, expect: 
 
 /**
  * Verifies a receipt, compares it with what you expect, and returns its facts. To read a receipt without expecting anything, use
- * {@link verify!checkFile checkFile}.
+ * `checkFile`.
  *
  * An approval with an edit fails, unless `expect.outcome` includes `edited`. A warning does not make the call fail, so read the
  * result's `warnings`. Examples are hidden text, a missing date, and a device that was registered after the request ended.
