@@ -24,6 +24,8 @@ export function addressOf(file) {
   if (isPicture(file)) return `/source/${file}`;
   if (!file.endsWith(".md")) return `/source/${file}/`;
   if (file === "README.md") return "/docs/overview/";
+  // The guide has `/docs/approvals/`.
+  if (file === "apps/approvals/README.md") return "/docs/approvals/package/";
   return path.join("/docs", file.replace(/^(docs|apps)\/|(README)?\.md$/g, "").toLowerCase(), "/");
 }
 
