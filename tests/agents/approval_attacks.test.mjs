@@ -10,9 +10,9 @@ import {
   verifyApproval,
 } from "../../target/approvals-package/dist/index.js";
 import { listDevices, retireDevice } from "../../target/client-package/dist/app.js";
-import { signStatement } from "../../target/client-package/dist/app/receipt/statements.js";
+import { signStatement } from "../../target/approvals-package/dist/statements/statements.js";
 import { readFiles } from "../../target/client-package/dist/node.js";
-import { approvalContent } from "../../target/client-package/dist/rules/approvals/format.js";
+import { approvalContent } from "../../target/approvals-package/dist/statements/rules/format.js";
 import { ORDER, parties, requestOn, shows } from "../support/approval_parties.mjs";
 import { until } from "../support/until.mjs";
 

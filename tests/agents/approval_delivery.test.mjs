@@ -1,4 +1,4 @@
-// How requests reach devices, and what an asker can see of that. tests/rules/delivery_rules.test.mjs has the rules.
+// How requests reach devices, and what an asker can see of that. apps/approvals/src/delivery/rules/delivery.test.mjs has the rules.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -11,7 +11,7 @@ import {
   withdrawApproval,
 } from "../../target/approvals-package/dist/index.js";
 import { acceptDevice, listDevices, retireDevice } from "../../target/client-package/dist/app.js";
-import { approvalPartsOf, buildApprovalParts } from "../../target/client-package/dist/app/approvals/parts.js";
+import { approvalPartsOf, buildApprovalParts } from "../../target/approvals-package/dist/parts.js";
 import { leave, ORDER, parties, requestOn } from "../support/approval_parties.mjs";
 import { texts } from "../support/machine.mjs";
 import { until } from "../support/until.mjs";

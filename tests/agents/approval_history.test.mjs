@@ -12,9 +12,9 @@ import {
   withdrawApproval,
 } from "../../target/approvals-package/dist/index.js";
 import { unseenPosts } from "../../target/client-package/dist/app/notifications/unseen.js";
-import { openRequests } from "../../target/client-package/dist/app/approvals/push.js";
+import { openRequests } from "../../target/approvals-package/dist/notifications/push.js";
 import { partsOf } from "../../target/client-package/dist/app/parts.js";
-import { makeReceipt, signStatement } from "../../target/client-package/dist/app/receipt/statements.js";
+import { makeReceipt, signStatement } from "../../target/approvals-package/dist/statements/statements.js";
 import { Endpoint, readFiles } from "../../target/client-package/dist/node.js";
 import { Deployment } from "../support/deployment.mjs";
 import { receiptOf } from "../support/receipts.mjs";

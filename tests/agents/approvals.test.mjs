@@ -1,4 +1,4 @@
-// Approvals between real endpoints. tests/rules/approval_rules.test.mjs has the rules, and the orders that a test cannot force here.
+// Approvals between real endpoints. apps/approvals/src/asking/rules/planner.test.mjs has the rules, and the orders that a test cannot force here.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

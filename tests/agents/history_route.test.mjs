@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { approvals } from "../../target/approvals-package/dist/index.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
-import { cursorAt } from "../../target/client-package/dist/rules/approvals/history_page.js";
+import { cursorAt } from "../../target/approvals-package/dist/deciding/rules/history_page.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
 

@@ -13,7 +13,7 @@ import { conversation, judgePost, listDevices, retireDevice, serve } from "../..
 import { partsOf } from "../../target/client-package/dist/app/parts.js";
 import { unseenPosts } from "../../target/client-package/dist/app/notifications/unseen.js";
 import { contentText, Endpoint, readContent } from "../../target/client-package/dist/node.js";
-import { helloContent } from "../../target/client-package/dist/rules/approvals/format.js";
+import { helloContent } from "../../target/approvals-package/dist/statements/rules/format.js";
 import { DELAYED } from "../support/deployment.mjs";
 import { AGENT, Machine } from "../support/machine.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";

@@ -2,7 +2,11 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { checkStatement, makeReceipt, signStatement } from "../../target/client-package/dist/app/receipt/statements.js";
+import {
+  checkStatement,
+  makeReceipt,
+  signStatement,
+} from "../../target/approvals-package/dist/statements/statements.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { verifyApproval } from "../../target/approvals-package/dist/verify.js";
 import { Deployment } from "../support/deployment.mjs";

@@ -9,9 +9,9 @@ import { inFile } from "../../target/client-package/dist/endpoint/node/medium.js
 import { memory } from "../../target/client-package/dist/endpoint/node/memory_host.js";
 import { ANY, listValues, readValue, writeValue } from "../../target/client-package/dist/endpoint/owner/value_rows.js";
 import { migrateValues, readValuesVersion } from "../../target/client-package/dist/endpoint/owner/values_version.js";
-import { INDEX, indexesOfAsked } from "../../target/client-package/dist/rules/approvals/asked.js";
-import { contentFor, indexesOfEntry, newEntry } from "../../target/client-package/dist/rules/delivery/entry.js";
-import { indexesOfMailbox } from "../../target/client-package/dist/rules/delivery/mailbox.js";
+import { INDEX, indexesOfAsked } from "../../target/approvals-package/dist/asking/rules/asked.js";
+import { contentFor, indexesOfEntry, newEntry } from "../../target/approvals-package/dist/delivery/rules/entry.js";
+import { indexesOfMailbox } from "../../target/approvals-package/dist/delivery/rules/mailbox.js";
 import { sortable } from "../../target/client-package/dist/rules/util/time.js";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { until } from "../support/until.mjs";

@@ -3,7 +3,7 @@
 import { createElement, StrictMode } from "react";
 import { flushSync } from "react-dom";
 import { createRoot } from "react-dom/client";
-import { functionsOf, shownOf } from "../../target/client-package/dist/app/approvals/approval.js";
+import { functionsOf, shownOf } from "../../target/approvals-package/dist/deciding/approval.js";
 import { ApprovalCard } from "../../target/approvals-package/dist/react.js";
 
 const root = createRoot(document.querySelector("main"));

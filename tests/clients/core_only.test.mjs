@@ -1,4 +1,4 @@
-// An app pays only for what it imports: users, views, approvals, receipts and React live in entry points of their own.
+// An app pays only for what it imports: users, views, `serve` and React live in entry points of their own.
 
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
@@ -6,7 +6,7 @@ import { build } from "esbuild";
 import { makeProject } from "../support/project.mjs";
 
 /** Each is a folder in `dist/app/`. */
-const LAYERS = ["approvals", "conversations", "react", "receipt", "users"];
+const LAYERS = ["conversations", "react", "serve", "users"];
 
 describe("the bundle of an app", () => {
   const project = makeProject();

@@ -57,12 +57,14 @@ test("a wait that is longer than one timer ends at its time", async (t) => {
 });
 
 test("only timer.ts gives the runtime a delay that is not a constant", () => {
-  const folder = path.join(root, "web-client/ts");
+  const files = ["web-client/ts", "apps/approvals/src"].flatMap((folder) =>
+    fs.readdirSync(path.join(root, folder), { recursive: true }).map((name) => `${folder}/${name}`),
+  );
   const found = [];
-  for (const file of fs.readdirSync(folder, { recursive: true })) {
+  for (const file of files) {
     // In node/, `setTimeout` is that of `node:timers/promises`.
-    if (!file.endsWith(".ts") || file === "endpoint/time/timer.ts" || file.startsWith("endpoint/node/")) continue;
-    const source = fs.readFileSync(path.join(folder, file), "utf8");
+    if (!file.endsWith(".ts") || file.endsWith("/endpoint/time/timer.ts") || file.includes("/endpoint/node/")) continue;
+    const source = fs.readFileSync(path.join(root, file), "utf8");
     for (const call of source.matchAll(/\b(setTimeout|setInterval|AbortSignal\.timeout)\(/g)) {
       let end = call.index + call[0].length;
       for (let depth = 1; depth > 0; end++) depth += { "(": 1, ")": -1 }[source[end]] ?? 0;

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { calculateJwkThumbprintUri } from "jose";
 import { checkFile, reportText } from "../../target/approvals-package/dist/verify.js";
 import { checkExport, fingerprintOf, verify } from "../../target/client-package/dist/verify.js";
-import { explain } from "../../target/client-package/dist/app/report/wording.js";
+import { explain } from "../../target/client-package/dist/app/evidence/wording.js";
 
 const read = (file) => fs.readFileSync(new URL(`../../${file}`, import.meta.url), "utf8");
 const sample = read("www/verify/sample.jsonl");

@@ -9,11 +9,5 @@
 export { AgentObject, type AgentOptions } from "./app/cloudflare/agent_object.js";
 export { routeOperator, type RouteOperatorOptions } from "./app/cloudflare/operator_route.js";
 export { agentWithSecret, type Caller } from "./app/cloudflare/program_route.js";
-export { ApprovalAgent } from "./app/cloudflare/approvals/approval_agent.js";
-export type { ApprovalCallback } from "./app/cloudflare/approvals/callbacks.js";
-export type { ReceiptsOptions } from "./app/cloudflare/approvals/history_route.js";
-export { routeApprovals, type RouteApprovalsOptions } from "./app/cloudflare/approvals/route.js";
 export type { Reply } from "./app/serve/reply.js";
 export type { MessageContext } from "./app/serve/types.js";
-export type { ApprovalOptions } from "./app/approvals/terms.js";
-export type { ApprovalResult, AskedApproval } from "./app/approvals/result.js";

@@ -1,18 +1,13 @@
 /**
- * A provider, hooks and the approval card for React 18 and later. They are safe in StrictMode, in hot reloads and on a server.
+ * A provider and hooks for React 18 and later. They are safe in StrictMode, in hot reloads and on a server.
  *
  * @module react
  */
 "use client";
 
-export type { Approval } from "./app/approvals/approval.js";
-export type { ApprovalFile } from "./app/approvals/result.js";
-export type { ApprovalsState } from "./app/approvals/list.js";
-export { ApprovalCard, type ApprovalCardProps } from "./app/card/approval_card.js";
-export type { CardWords } from "./app/card/words.js";
 export type { Disguise } from "./rules/content/disguised_text.js";
 export { ConclaveError } from "./rules/errors.js";
-export type * from "./rules/conversations/types.js";
+export type * from "./app/conversations/rules/types.js";
 export type { Party } from "./rules/content/statement.js";
 export {
   ConclaveProvider,
@@ -21,7 +16,6 @@ export {
   useConnection,
   useEndpoint,
 } from "./app/react/provider.js";
-export { useApprovals } from "./app/react/use_approvals.js";
 export { useConversation, type UseConversationOptions, useConversations } from "./app/react/use_conversations.js";
 export { type DevicesState, type OwnDevice, useDevices } from "./app/react/use_devices.js";
 export type * from "./app/conversations/types.js";

@@ -11,5 +11,4 @@ export {
   type NotificationClickEvent,
   type PushMessageEvent,
 } from "./app/notifications/push.js";
-export { handlePush as handleApprovalsPush } from "./app/approvals/push.js";
 export { ConclaveError } from "./rules/errors.js";

@@ -9,10 +9,10 @@ import { setTime } from "./time.js";
 const PREVIEW_LENGTH_MAX = 80;
 
 /** What the list shows of a conversation. */
-export type Listed = Pick<ConversationSummary, "address" | "last" | "unread">;
+export type ListedConversation = Pick<ConversationSummary, "address" | "last" | "unread">;
 
 /** Updates a conversation's item, and returns it. */
-type Item = (listed: Listed, isShown: boolean) => HTMLElement;
+type Item = (listed: ListedConversation, isShown: boolean) => HTMLElement;
 
 /** Lists the conversations, each with its last post and its number of unread posts. Items are updated in place, to keep the focus. */
 export class ConversationList {
@@ -26,7 +26,7 @@ export class ConversationList {
     this.#choose = choose;
   }
 
-  render(conversations: readonly Listed[], shown: Address | undefined): void {
+  render(conversations: readonly ListedConversation[], shown: Address | undefined): void {
     const items = conversations.map((listed) => {
       const item = this.#items.get(listed.address) ?? this.#createItem(listed.address);
       this.#items.set(listed.address, item);

@@ -6,7 +6,7 @@ import { parseOthers } from "./addresses.js";
 import { clearFailure, showFailure } from "./alert.js";
 import { action, hint, section } from "./controls.js";
 import { ConversationPane } from "./conversation_pane.js";
-import { ConversationList, type Listed } from "./conversation_list.js";
+import { ConversationList, type ListedConversation } from "./conversation_list.js";
 import { invitation } from "./invite.js";
 import { moveForm } from "./move.js";
 import { showPane } from "./panes.js";
@@ -114,7 +114,7 @@ export class Room {
   }
 
   /** The conversations, after the opened ones that are empty or blocked. A waiting invitation is in the list of invitations. */
-  #listed(): Listed[] {
+  #listed(): ListedConversation[] {
     const waiting = this.#endpoint.state.invitations.map(({ address }) => address);
     const stored = this.#conversations.get() ?? [];
     const opened = [...this.#panes.keys()].filter((address) => !stored.some((one) => one.address === address));

@@ -2,7 +2,7 @@
 
 import { randomBytes } from "node:crypto";
 import fs from "node:fs";
-import { makeReceipt, signStatement } from "../../target/client-package/dist/app/receipt/statements.js";
+import { makeReceipt, signStatement } from "../../target/approvals-package/dist/statements/statements.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { Deployment } from "../../tests/support/deployment.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "../../tests/support/users.mjs";

@@ -2,8 +2,13 @@
 
 import { noPackedDeclaration } from "./no_packed_declaration.mjs";
 import { noSilentCatch } from "./no_silent_catch.mjs";
+import { pureImports } from "./pure_imports.mjs";
 
 export default {
   meta: { name: "conclave" },
-  rules: { "no-packed-declaration": noPackedDeclaration, "no-silent-catch": noSilentCatch },
+  rules: {
+    "no-packed-declaration": noPackedDeclaration,
+    "no-silent-catch": noSilentCatch,
+    "pure-imports": pureImports,
+  },
 };

@@ -124,7 +124,7 @@ pub(crate) struct DevArguments {
 pub(crate) enum Layer {
     /// Formatting, types, lints, and the tests of every crate.
     Unit,
-    /// The client's rules, which need no network and no store: tests/rules.
+    /// The TypeScript that needs no network and no store: the unit tests beside its sources, and tests/rules.
     Rules,
     /// The built worker in workerd, state on disk: tests/platform.
     Platform,

@@ -6,14 +6,10 @@
  *
  * @module approvals/cloudflare
  */
-export {
-  ApprovalAgent,
-  type ApprovalCallback,
-  type ApprovalOptions,
-  type ApprovalResult,
-  type AskedApproval,
-  type Caller,
-  type ReceiptsOptions,
-  routeApprovals,
-  type RouteApprovalsOptions,
-} from "@conclave/client/cloudflare";
+export type { ApprovalResult, AskedApproval } from "./asking/result.js";
+export type { ApprovalOptions } from "./asking/terms.js";
+export type { ApprovalCallback } from "./http/callbacks.js";
+export type { ReceiptsOptions } from "./http/history_route.js";
+export { routeApprovals, type RouteApprovalsOptions } from "./http/route.js";
+export { ApprovalAgent } from "./object/approval_agent.js";
+export type { Caller } from "@conclave/client/cloudflare";

@@ -5,33 +5,18 @@
  *
  * @module approvals
  */
-export {
-  type AddresseeState,
-  type Approval,
-  type ApprovalDecision,
-  type ApprovalFile,
-  type ApprovalOptions,
-  type ApprovalOutcome,
-  type ApprovalResult,
-  type Approvals,
-  approvals,
-  type ApprovalsOptions,
-  type ApprovalsState,
-  type ApprovalStatus,
-  type ApprovalTerms,
-  type ApproveOptions,
-  type AskedApproval,
-  findApproval,
-  listApprovals,
-  type ListApprovalsOptions,
-  type RejectOptions,
-  requestApproval,
-  startApprovals,
-  submitApproval,
-  type Verdict,
-  type VerifiedApproval,
-  verifyApproval,
-  type WaitReason,
-  withdrawApproval,
-  type WithdrawOptions,
-} from "@conclave/client/app";
+export type { ListApprovalsOptions } from "./asking/filter.js";
+export type { WithdrawOptions } from "./asking/owned_requests.js";
+export { findApproval, listApprovals, requestApproval, submitApproval, withdrawApproval } from "./asking/request.js";
+export type { ApprovalDecision, ApprovalFile, ApprovalResult, ApprovalTerms, AskedApproval } from "./asking/result.js";
+export type { AddresseeState } from "./asking/rules/addressee.js";
+export type { ApprovalOptions } from "./asking/terms.js";
+export type { Approval, ApproveOptions, RejectOptions } from "./deciding/approval.js";
+export { approvals, type ApprovalsOptions } from "./deciding/approvals.js";
+export type { Approvals, ApprovalsState } from "./deciding/list.js";
+export type { ApprovalStatus } from "./deciding/rules/received.js";
+export type { WaitReason } from "./delivery/rules/wait.js";
+export { startApprovals } from "./parts.js";
+export type { VerifiedApproval } from "./receipt/approval.js";
+export { verifyApproval } from "./receipt/verify_approval.js";
+export type { ApprovalOutcome, Verdict } from "@conclave/client/app";

@@ -5,12 +5,9 @@
  */
 "use client";
 
-export {
-  type Approval,
-  ApprovalCard,
-  type ApprovalCardProps,
-  type ApprovalFile,
-  type ApprovalsState,
-  type CardWords,
-  useApprovals,
-} from "@conclave/client/react";
+export type { ApprovalFile } from "./asking/result.js";
+export { ApprovalCard, type ApprovalCardProps } from "./card/approval_card.js";
+export { useApprovals } from "./card/use_approvals.js";
+export type { CardWords } from "./card/words.js";
+export type { Approval } from "./deciding/approval.js";
+export type { ApprovalsState } from "./deciding/list.js";

@@ -4,4 +4,4 @@
  *
  * @module approvals/service-worker
  */
-export { handleApprovalsPush as handlePush } from "@conclave/client/service-worker";
+export { handlePush } from "./notifications/push.js";

@@ -4,19 +4,8 @@
  *
  * @module approvals/verify
  */
-export {
-  checkFile,
-  EXIT_BY_FILE_VERDICT as EXIT_BY_VERDICT,
-  exitStatusOfFile as exitStatusOf,
-  type ExpectedApproval,
-  isReceipt,
-  type Quotation,
-  type ReceiptFinding,
-  type ReceiptReport,
-  type ReceiptWarning,
-  fileReportText as reportText,
-  type VerifiedApproval,
-  type VerifiedDecision,
-  verifyApproval,
-  type VerifyApprovalOptions,
-} from "@conclave/client/verify";
+export type { ReceiptWarning, VerifiedApproval, VerifiedDecision } from "./receipt/approval.js";
+export { checkFile, EXIT_BY_VERDICT, exitStatusOf, isReceipt, reportText } from "./receipt/check.js";
+export type { ReceiptFinding } from "./receipt/findings.js";
+export type { Quotation, ReceiptReport } from "./receipt/report.js";
+export { type ExpectedApproval, verifyApproval, type VerifyApprovalOptions } from "./receipt/verify_approval.js";

@@ -6,7 +6,7 @@
 
 import { readContent } from "../../../target/client-package/dist/rules/content/read.js";
 import { ConclaveError } from "../../../target/client-package/dist/rules/errors.js";
-import { kindOf } from "../../../target/client-package/dist/rules/users/judgement.js";
+import { kindOf } from "../../../target/client-package/dist/app/users/rules/judgement.js";
 import { digestOf } from "./identity.mjs";
 import { SECOND } from "./scheduler.mjs";
 

@@ -6,8 +6,12 @@ import { readFileSync } from "node:fs";
 import { registerHooks, stripTypeScriptTypes } from "node:module";
 
 // The built modules are minified, so a mistake is planted in the source, which is loaded in place of its module.
-const SOURCES = new URL("../../../web-client/ts/", import.meta.url);
-const DIST = new URL("../../../target/client-package/dist/", import.meta.url);
+const ROOT = new URL("../../../", import.meta.url);
+const builtOf = (file) =>
+  file
+    .replace("web-client/ts/", "target/client-package/dist/")
+    .replace("apps/approvals/src/", "target/approvals-package/dist/")
+    .replace(/ts$/, "js");
 
 /**
  * `foundBy` is the checker that must fail, and the others do not look. The search begins at `seed`, which has found the mistake before.
@@ -15,287 +19,287 @@ const DIST = new URL("../../../target/client-package/dist/", import.meta.url);
  */
 export const MISTAKES = {
   "a-full-device-gets-nothing-on-its-return": {
-    file: "app/delivery/outbox.ts",
+    file: "apps/approvals/src/delivery/outbox.ts",
     right: "await this.#heardFrom(user, device, endpoint.clock.now() - LIST_AGE_MS_MAX);",
     wrong: "await this.#post(device);",
     foundBy: "a device has every open request",
     seed: 4,
   },
   "each-request-reports-the-absence": {
-    file: "rules/delivery/mailbox.ts",
+    file: "apps/approvals/src/delivery/rules/mailbox.ts",
     right: "results.some(({ isReached }) => isReached) ? undefined : before.stall",
     wrong: 'has === "requests" ? before.stall : undefined',
     foundBy: "reports do not grow with an absence",
     seed: 1,
   },
   "accepting-a-device-sends-nothing": {
-    file: "app/delivery/outbox.ts",
+    file: "apps/approvals/src/delivery/outbox.ts",
     right: "this.#inBackground(this.#listChanged(user));",
     wrong: "Promise.resolve();",
     foundBy: "a device has every open request",
     seed: 6,
   },
   "a-device-says-hello-only-once": {
-    file: "rules/approvals/hello.ts",
+    file: "apps/approvals/src/deciding/rules/hello.ts",
     right: "return since.length >= ACTIVE.devices;",
     wrong: "return false;",
     foundBy: "a device has every open request",
     seed: 7,
   },
   "the-addressee-pays": {
-    file: "rules/approvals/asked.ts",
+    file: "apps/approvals/src/asking/rules/asked.ts",
     right: "causedBy ?? (to.length === 1 ? to[0] : undefined)",
     wrong: "to[0]",
     foundBy: "one user's acts refuse nothing to another",
     seed: 1,
   },
   "full-values-refuse-an-ending": {
-    file: "endpoint/endpoint_base.ts",
+    file: "web-client/ts/endpoint/endpoint_base.ts",
     right: "valuesOf(client, true)",
     wrong: "valuesOf(client)",
     foundBy: "each approval ends once",
     seed: 4,
   },
   "an-open-tab-says-no-hello": {
-    file: "app/approvals/greeter.ts",
+    file: "apps/approvals/src/deciding/greeter.ts",
     right: "this.#lookAgain(openedAt, looks);",
     wrong: "",
     foundBy: "a device has every open request",
     seed: 10,
   },
   "a-reply-to-a-full-device-fails": {
-    file: "app/serve/server.ts",
+    file: "web-client/ts/app/serve/server.ts",
     right: "!isConversationFull(thrown)",
     wrong: "true",
     foundBy: "reports do not grow with an absence",
     seed: 11,
   },
   "a-later-ending-replaces-the-first": {
-    file: "rules/approvals/asked.ts",
+    file: "apps/approvals/src/asking/rules/asked.ts",
     right: "asked.ending === undefined ? { ...asked, ending,",
     wrong: "true ? { ...asked, ending,",
     foundBy: "each approval ends once",
     seed: 4,
   },
   "no-catch-up-before-an-approval": {
-    file: "rules/approvals/planner.ts",
+    file: "apps/approvals/src/asking/rules/planner.ts",
     right: 'this.#tried.get(nameOf(catchUp)) !== "done"',
     wrong: "false",
     foundBy: "an earlier rejection wins",
     seed: 4,
   },
   "a-failed-catch-up-counts-as-done": {
-    file: "rules/approvals/planner.ts",
+    file: "apps/approvals/src/asking/rules/planner.ts",
     right: 'this.#tried.get(nameOf(catchUp)) !== "done"',
     wrong: "!this.#tried.has(nameOf(catchUp))",
     foundBy: "an earlier rejection wins",
     seed: 4,
   },
   "a-failed-check-counts-as-done": {
-    file: "rules/approvals/planner.ts",
+    file: "apps/approvals/src/asking/rules/planner.ts",
     right: 'step.kind === "check" && result === "done"',
     wrong: 'step.kind === "check"',
     foundBy: "a retired device approves nothing",
     seed: 1,
   },
   "the-check-uses-a-stored-list": {
-    file: "app/approvals/reconciler.ts",
+    file: "apps/approvals/src/asking/reconciler.ts",
     right: "deviceOf(device, 0)",
     wrong: "deviceOf(device, Infinity)",
     foundBy: "a retired device approves nothing",
     seed: 1,
   },
   "a-restore-replaces-a-receipt": {
-    file: "rules/receipts/stage.ts",
+    file: "apps/approvals/src/receipt_store/rules/stage.ts",
     right: 'given.outcome ? "known" : "conflict"',
     wrong: 'given.outcome ? "added" : "conflict"',
     foundBy: "no receipt is lost or changed",
     seed: 1,
   },
   "no-date-is-added-later": {
-    file: "app/cloudflare/receipts/upkeep.ts",
+    file: "apps/approvals/src/receipt_store/upkeep.ts",
     right: 'this.#store.inStage("undated", 1).length > 0',
     wrong: "false",
     foundBy: "each receipt gets a date",
     seed: 1,
   },
   "a-restore-frees-the-erased-keys": {
-    file: "app/cloudflare/receipts/operator_calls.ts",
+    file: "apps/approvals/src/receipt_store/operator_calls.ts",
     right: "this.#store.erase(entry.hash);",
     wrong: "",
     foundBy: "a used key asks nobody",
     seed: 21,
   },
   "each-restore-reports-a-lost-request": {
-    file: "rules/receipts/stage.ts",
+    file: "apps/approvals/src/receipt_store/rules/stage.ts",
     right: 'if (given.outcome === undefined) return "known";',
     wrong: 'if (given.outcome === undefined && stored.outcome !== undefined) return "known";',
     foundBy: "what a former agent has left is reported once",
     seed: 7,
   },
   "a-failed-handler-counts-as-done": {
-    file: "app/cloudflare/approvals/result_dispatcher.ts",
+    file: "apps/approvals/src/object/result_dispatcher.ts",
     right: "await this.#callApp(key, asked);",
     wrong: "await this.#callApp(key, asked).catch(() => {});",
     foundBy: "onApproval gets the agent's own results",
     seed: 2,
   },
   "a-hand-over-leaves-the-recipients": {
-    file: "app/approvals/sent_requests.ts",
+    file: "apps/approvals/src/asking/sent_requests.ts",
     right: "await this.removeRecipient(recipient);",
     wrong: ";",
     foundBy: "a hand-over leaves no values",
     seed: 1,
   },
   "a-late-lookup-stores-an-erased-user": {
-    file: "app/cloudflare/erasure.ts",
+    file: "web-client/ts/app/cloudflare/erasure.ts",
     right: "directory.stopStoring(user, devices);",
     wrong: "",
     foundBy: "an erased user stays erased",
     seed: 6,
   },
   "an-erased-user-still-pays": {
-    file: "app/approvals/erasure.ts",
+    file: "apps/approvals/src/asking/erasure.ts",
     right: "await outbox.takeOverPayments(user);",
     wrong: "",
     foundBy: "an erased user stays erased",
     seed: 14,
   },
   "a-former-agents-request-stays-open": {
-    file: "rules/approvals/received.ts",
+    file: "apps/approvals/src/deciding/rules/received.ts",
     right: "formerly?.includes(asker)",
     wrong: "false",
     foundBy: "a device shows its user's receipts",
     seed: 1,
   },
   "a-groups-reply-goes-to-the-author": {
-    file: "app/serve/reply.ts",
+    file: "web-client/ts/app/serve/reply.ts",
     right: "writeOnce(address,",
     wrong: "writeOnce(this.#message.author,",
     foundBy: "a message is answered",
     seed: 16,
   },
   "serve-forgets-its-reply": {
-    file: "app/serve/reply.ts",
+    file: "web-client/ts/app/serve/reply.ts",
     right: "writeOnce(address, hash,",
     wrong: "writeOnce(address, crypto.randomUUID(),",
     foundBy: "a message arrives at most once, and in order",
     seed: 38,
   },
   "a-view-misses-a-certification": {
-    file: "app/conversations/views.ts",
+    file: "web-client/ts/app/conversations/views.ts",
     right: 'case "post":',
     wrong: 'case "post": return event.storedBy.length > 0 ? undefined : only(event.address);',
     foundBy: "a view shows what the export has",
     seed: 1,
   },
   "a-row-shows-less-than-the-report": {
-    file: "rules/conversations/rows.ts",
+    file: "web-client/ts/app/conversations/rules/rows.ts",
     right: 'kind !== "file"',
     wrong: 'kind !== "file" && kind !== "sentence"',
     foundBy: "a view shows what the export has",
     seed: 1,
   },
   "an-older-page-leaves-a-gap": {
-    file: "app/conversations/page_cache.ts",
+    file: "web-client/ts/app/conversations/page_cache.ts",
     right: "this.#readRange(window.start, first)",
     wrong: "this.#readRange(window.start, kept.length > 0 ? first - 1 : first)",
     foundBy: "a view shows what the export has",
     seed: 5,
   },
   "a-newer-page-repeats-a-post": {
-    file: "app/conversations/page_cache.ts",
+    file: "web-client/ts/app/conversations/page_cache.ts",
     right: "first + kept.length, end",
     wrong: 'first + kept.length - (move === "newer" ? 1 : 0), end',
     foundBy: "a view shows what the export has",
     seed: 5,
   },
   "a-scan-skips-a-post": {
-    file: "rules/conversations/window.ts",
+    file: "web-client/ts/app/conversations/rules/window.ts",
     right: "end: start }",
     wrong: "end: start - 1 }",
     foundBy: "a view shows what the export has",
     seed: 2,
   },
   "a-line-stays-cached": {
-    file: "app/conversations/lines.ts",
+    file: "web-client/ts/app/conversations/lines.ts",
     right: "if (affected(address)) line.invalidate();",
     wrong: ";",
     foundBy: "the list agrees with the conversations",
     seed: 1,
   },
   "reading-leaves-the-count": {
-    file: "app/conversations/unread.ts",
+    file: "web-client/ts/app/conversations/unread.ts",
     right: "if (address !== undefined) this.#changes.report(only(address));",
     wrong: "",
     foundBy: "the list agrees with the conversations",
     seed: 1,
   },
   "a-read-notice-stays-unread": {
-    file: "rules/conversations/unread.ts",
+    file: "web-client/ts/app/conversations/rules/unread.ts",
     right: " && !seen.has(hash)",
     wrong: "",
     foundBy: "the list agrees with the conversations",
     seed: 13,
   },
   "showing-a-post-marks-it-as-read": {
-    file: "app/conversations/unread.ts",
+    file: "web-client/ts/app/conversations/unread.ts",
     right: "const isDue =",
     wrong: "void this.acknowledge(address, deliveries); const isDue =",
     foundBy: "the list agrees with the conversations",
     seed: 1,
   },
   "an-answer-leaves-the-invitation": {
-    file: "app/conversations/catalog.ts",
+    file: "web-client/ts/app/conversations/catalog.ts",
     right: "return isOwn && ",
     wrong: "return false && ",
     foundBy: "the list agrees with the conversations",
     seed: 3,
   },
   "an-unsent-post-has-no-row": {
-    file: "app/conversations/timeline.ts",
+    file: "web-client/ts/app/conversations/timeline.ts",
     right: "hasNewer ? [] : pending",
     wrong: 'hasNewer ? [] : pending.filter(({ stage }) => stage !== "recorded")',
     foundBy: "no post is lost in silence",
     seed: 2,
   },
   "nobody-is-awaited": {
-    file: "app/conversations/view.ts",
+    file: "web-client/ts/app/conversations/view.ts",
     right: "isAwaited: awaited.includes(member.agent)",
     wrong: "isAwaited: false",
     foundBy: "no post is lost in silence",
     seed: 1,
   },
   "a-view-waits-for-a-retired-device": {
-    file: "app/conversations/view.ts",
+    file: "web-client/ts/app/conversations/view.ts",
     right: "this.#roster.nextLookupInMs(awaitsDevice)",
     wrong: "Infinity",
     foundBy: "no post is lost in silence",
     seed: 12,
   },
   "a-sign-out-does-not-wait": {
-    file: "app/retirement/sign_out.ts",
+    file: "web-client/ts/app/retirement/sign_out.ts",
     right: "this.#untilLeft(signal)",
     wrong: "",
     foundBy: "a sign-out leaves no post unsent",
     seed: 5,
   },
   "one-quota-fills-every-view": {
-    file: "app/conversations/view.ts",
+    file: "web-client/ts/app/conversations/view.ts",
     right: 'event.kind === "quota" && event.address === address',
     wrong: 'event.kind === "quota"',
     foundBy: "one member's acts refuse nothing to another conversation",
     seed: 1,
   },
   "one-block-holds-for-everybody": {
-    file: "app/conversations/people.ts",
+    file: "web-client/ts/app/conversations/people.ts",
     right: "=== party) return true;",
     wrong: "!== undefined) return true;",
     foundBy: "one member's acts refuse nothing to another conversation",
     seed: 4,
   },
   "all-conversations-share-one-limit": {
-    file: "app/conversations/composer.ts",
+    file: "web-client/ts/app/conversations/composer.ts",
     right: "signal?.throwIfAborted();",
     wrong:
       'if (endpoint.state.posts.length >= endpoint.limits.unfinishedPosts) throw new ConclaveError("certification-unavailable", "too many posts", { retryable: true });',
@@ -308,7 +312,7 @@ export const MISTAKES = {
 export function sourceWith(name) {
   assert.ok(name in MISTAKES, `the mistakes are: ${Object.keys(MISTAKES).join(", ")}`);
   const { file, right, wrong } = MISTAKES[name];
-  const parts = readFileSync(new URL(file, SOURCES), "utf8").split(right);
+  const parts = readFileSync(new URL(file, ROOT), "utf8").split(right);
   assert.equal(parts.length, 2, `the mistake ${name} no longer applies to ${file}`);
   return parts.join(wrong);
 }
@@ -316,7 +320,7 @@ export function sourceWith(name) {
 /** Call it before the module is loaded. */
 export function plant(name) {
   const source = stripTypeScriptTypes(sourceWith(name));
-  const url = new URL(MISTAKES[name].file.replace(/ts$/, "js"), DIST);
+  const url = new URL(builtOf(MISTAKES[name].file), ROOT);
   registerHooks({
     load: (loaded, context, next) => ({ ...next(loaded, context), ...(loaded === url.href && { source }) }),
   });

@@ -1,16 +1,16 @@
 // @ts-nocheck
 // Stands in for one instance of `ApprovalAgent`, which needs Cloudflare's runtime. It hosts the real extension as `AgentObject` does, and never sleeps.
 
-import { ObjectApprovals } from "../../../target/client-package/dist/app/cloudflare/approvals/object_approvals.js";
+import { ObjectApprovals } from "../../../target/approvals-package/dist/object/object_approvals.js";
 import { eraseUser } from "../../../target/client-package/dist/app/cloudflare/erasure.js";
 import { StoredLineage } from "../../../target/client-package/dist/app/cloudflare/lineage.js";
 import { ReplyBudget } from "../../../target/client-package/dist/app/cloudflare/reply_budget.js";
 import { Upkeep } from "../../../target/client-package/dist/app/cloudflare/upkeep.js";
 import { partsOf } from "../../../target/client-package/dist/app/parts.js";
 import { Server } from "../../../target/client-package/dist/app/serve/server.js";
-import { firstTime } from "../../../target/client-package/dist/app/tables/table.js";
+import { firstTime } from "../../../target/approvals-package/dist/tables/table.js";
 import { ObjectDatabase } from "../../../target/client-package/dist/endpoint/durable_object/database.js";
-import { INDEX } from "../../../target/client-package/dist/rules/approvals/asked.js";
+import { INDEX } from "../../../target/approvals-package/dist/asking/rules/asked.js";
 import { SECOND } from "./scheduler.mjs";
 
 export class SimulatedObject {

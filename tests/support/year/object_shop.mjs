@@ -2,8 +2,8 @@
 // The shop in an `AgentObject`: it has one process, a receipt store, and successors. Its `ReceiptModel` says what that store must have.
 
 import { submitApproval } from "../../../target/approvals-package/dist/index.js";
-import { historyOf } from "../../../target/client-package/dist/app/cloudflare/receipts/history.js";
-import { ReceiptStore } from "../../../target/client-package/dist/app/cloudflare/receipts/receipt_store.js";
+import { historyOf } from "../../../target/approvals-package/dist/http/history.js";
+import { ReceiptStore } from "../../../target/approvals-package/dist/receipt_store/receipt_store.js";
 import { SimulatedObject } from "./object.mjs";
 import { MemoryObjectStorage } from "./object_storage.mjs";
 import { ReceiptModel } from "./receipt_model.mjs";

@@ -2,7 +2,7 @@
  * What runs for an endpoint must not depend on which function an app calls first. So one function, `startParts`, builds all parts
  * above the `Endpoint`, passes each what it needs, and starts them. Only public functions call `partsOf`.
  */
-import type { Endpoint } from "../endpoint/index.js";
+import type { Endpoint, ExtendedEndpoint } from "../endpoint/index.js";
 import { invalidOptions } from "../rules/errors.js";
 import { Catalog } from "./conversations/catalog.js";
 import { Changes } from "./conversations/changes.js";
@@ -17,7 +17,7 @@ import { Judge } from "./users/judge.js";
 
 /** The parts of one endpoint. */
 export interface ClientParts {
-  readonly endpoint: Endpoint;
+  readonly endpoint: ExtendedEndpoint;
   readonly directory: Directory;
   /** @internal */
   readonly judge: Judge;

@@ -8,10 +8,11 @@ import { cleartextProblem } from "./transport/cleartext.js";
 import type { Connection } from "./transport/connection.js";
 import { fieldsOf } from "./transport/credential.js";
 
-/** @internal */
+/** Calls a route of the app's own Worker. */
 export class AppRoutes {
   readonly #connection: Connection;
 
+  /** @internal */
   constructor(connection: Connection) {
     this.#connection = connection;
   }

@@ -1,5 +1,4 @@
 /** The base class of `Endpoint`. `endpoint.ts` adds opening and closing, posts, files, push and events. */
-import { latestKey, seenKey } from "../rules/conversations/keys.js";
 import { ConclaveError } from "../rules/errors.js";
 import type {
   Address,
@@ -10,15 +9,16 @@ import type {
   Invitation,
   UserAddress,
 } from "../rules/types.js";
+import { latestKey, seenKey } from "../rules/view_keys.js";
 import { exportConversation, type ExportedHistory, type ExportOptions } from "./history/ending.js";
 import { History, type HistoryOptions, Snapshots } from "./history/history.js";
 import { type PostProof, type ProofOptions, readProof } from "./history/proof.js";
 import { invitationOf } from "./opening/invitations.js";
-import type { AgentPage } from "./owner/directory.js";
-import { type Values, valuesOf } from "./values.js";
 import { checkOptions } from "./options.js";
+import type { AgentPage } from "./owner/directory.js";
 import type { EndpointSettings } from "./owner/local_endpoint.js";
 import type { EndpointClient } from "./tabs/endpoint_client.js";
+import { type Values, valuesOf } from "./values.js";
 
 /** The members of {@link Endpoint} for the agent's identity, its histories and its contacts. */
 export abstract class EndpointBase {

@@ -6,6 +6,7 @@ export { closingOf } from "./closing.js";
 export type { DeploymentOptions, EndpointOptions, OpenOptions } from "./deployment/open_options.js";
 export type { ObjectStorage } from "./durable_object/storage.js";
 export { Endpoint } from "./endpoint.js";
+export type { ExtendedEndpoint } from "./extended.js";
 export type { AttachOptions, DownloadOptions } from "./files/files.js";
 export type { ExportedHistory, ExportOptions } from "./history/ending.js";
 export { HISTORY_PAGE_MAX } from "./history/history.js";
@@ -15,7 +16,6 @@ export type { KeyedPost } from "./posts/sending.js";
 export type { WebhookTarget } from "./push.js";
 export { sleep, sleepOrThrow, startTimer, withDeadline } from "./time/timer.js";
 
-/** @internal */
 export { Clock } from "./time/clock.js";
 /** @internal */
 export { createLog } from "./log.js";

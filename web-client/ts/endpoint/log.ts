@@ -10,8 +10,9 @@ const DEFAULT_LOGGER: Logger = {
 };
 
 /**
- * @throws `invalid-options` if `logger` is no {@link Logger}.
- * @internal
+ * Returns a log that writes to `logger`, or without one to the console.
+ *
+ * @throws `invalid-options` if `logger` is no `Logger`.
  */
 export function createLog(logger: Logger | undefined, name?: string): Log {
   if (logger === undefined) return new Log(DEFAULT_LOGGER, name);

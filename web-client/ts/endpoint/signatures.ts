@@ -2,10 +2,11 @@
 import { timestampOf } from "./history/ending.js";
 import type { EndpointClient } from "./tabs/endpoint_client.js";
 
-/** @internal */
+/** Signs and dates statements, and checks signatures. */
 export class Signatures {
   readonly #client: EndpointClient;
 
+  /** @internal */
   constructor(client: EndpointClient) {
     this.#client = client;
   }

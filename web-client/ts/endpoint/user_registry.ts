@@ -8,7 +8,7 @@ import { credentialCodeOf } from "./transport/retry.js";
 import { explain, unexpectedEnd } from "./transport/status.js";
 import { ConclaveError, hasCode } from "../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../rules/types.js";
-import type { Listed } from "../rules/users/device_list.js";
+import type { ListedDevice } from "../rules/users/device_list.js";
 
 const LOOKUP_USER: Rpc = {
   path: "/conclave.registry.v1.RegistryService/LookupUser",
@@ -35,7 +35,7 @@ const DEVICES_MAX = 201;
 export interface UserAnswer {
   /** `undefined` if the user has no device or was erased, or the agent is none. */
   readonly userId: string | undefined;
-  readonly devices: readonly Listed[];
+  readonly devices: readonly ListedDevice[];
 }
 
 const nameOf = (agent: string): string => agent.slice("agent:".length);
@@ -84,7 +84,7 @@ export class UserRegistry {
   }
 
   /** Waits until the Registry knows that this device is open, and returns its user's devices at that time. It makes no call of its own. */
-  async reportedOpen(signal: AbortSignal): Promise<readonly Listed[]> {
+  async reportedOpen(signal: AbortSignal): Promise<readonly ListedDevice[]> {
     return this.#client.call("reportedOpen", [], signal);
   }
 

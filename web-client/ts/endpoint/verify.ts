@@ -28,9 +28,14 @@ import { isArrayBuffer, isBlob, isBytes } from "../rules/util/kinds.js";
 import { optionCheck } from "../rules/util/options.js";
 import { yieldToPage } from "./time/yield.js";
 
-/** @internal */
-export { loadCore } from "./module/core.js";
 export type { WasmSource };
+
+/** Loads the wasm module, and returns its check of an Ed25519 signature. All three arguments of that are base64url. */
+export async function loadSignatureCheck(
+  wasm: WasmSource | undefined,
+): Promise<(key: string, message: string, signature: string) => boolean> {
+  return (await loadCore(wasm)).is_signed;
+}
 
 /** The accepted forms of an export. Streams and iterables may yield chunks of any length. */
 export type ExportFile =

@@ -219,6 +219,5 @@ export interface Contact {
 
 /**
  * Whether an endpoint has all that the other side of a direct conversation has published. The engine's `ReadState` explains each.
- * @internal
  */
 export type ReadState = "complete" | "behind" | "blocked" | "over-quota" | "notices-full";

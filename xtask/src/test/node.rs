@@ -1,4 +1,4 @@
-//! Runs the files of the layers in `tests/` with Node's test runner. [`Queue`] says how many run at a time.
+//! Runs the files of the layers with Node's test runner. [`Queue`] says how many run at a time.
 
 use std::{
     num::NonZero,
@@ -93,8 +93,8 @@ fn run_file(
     scale: Scale,
 ) -> anyhow::Result<Outcome> {
     let reports = workspace.target().join("test-reports");
-    fs::create_dir_all(reports.join(file.layer().to_string()))?;
     let [log, report] = ["log", "tap"].map(|extension| reports.join(file.name()).with_extension(extension));
+    fs::create_dir_all(log.parent().unwrap_or(&reports))?;
     // Empty the old report, so that it is not mistaken for this run's.
     fs::write(&report, "")?;
     let output = fs::File::create(&log)?.into_file();

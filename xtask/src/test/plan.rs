@@ -5,6 +5,7 @@ use fs_err as fs;
 
 use crate::{
     cli::{Layer, TestArguments},
+    stamp,
     workspace::Workspace,
 };
 
@@ -76,6 +77,9 @@ const QUICK_LEAVES_OUT: &str = "That was the quick run. `cargo xtask test --all`
 
 const FILE_SUFFIX: &str = ".test.mjs";
 
+/// The sources whose unit tests lie beside them. Those tests belong to the layer of rules.
+const TESTED_SOURCES: &[&str] = &["apps/approvals/src", "web-client/ts"];
+
 /// How much of each layer runs.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 enum Scope {
@@ -102,8 +106,8 @@ pub(super) enum Queue {
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(super) struct TestFile {
     layer: Layer,
-    /// Such as `browser/demo`.
-    name: String,
+    /// The path below the root of the checkout, without [`FILE_SUFFIX`].
+    stem: String,
 }
 
 impl TestFile {
@@ -111,8 +115,9 @@ impl TestFile {
         self.layer
     }
 
+    /// Such as `browser/demo`, or `web-client/ts/rules/push` for a file outside `tests/`.
     pub(super) fn name(&self) -> &str {
-        &self.name
+        self.stem.strip_prefix("tests/").unwrap_or(&self.stem)
     }
 
     pub(super) fn queue(&self) -> Queue {
@@ -135,7 +140,7 @@ impl TestFile {
 
     /// The path below the root of the checkout.
     pub(super) fn path(&self) -> String {
-        format!("tests/{}{FILE_SUFFIX}", self.name)
+        format!("{}{FILE_SUFFIX}", self.stem)
     }
 }
 
@@ -228,16 +233,34 @@ impl Plan {
         for layer in self.node_layers() {
             for entry in fs::read_dir(workspace.path(format!("tests/{layer}")))? {
                 if let Some(stem) = entry?.file_name().to_string_lossy().strip_suffix(FILE_SUFFIX) {
-                    let name = format!("{layer}/{stem}");
-                    files.push(TestFile { layer, name });
+                    let stem = format!("tests/{layer}/{stem}");
+                    files.push(TestFile { layer, stem });
                 }
             }
         }
+        if self.has(Layer::Rules) {
+            files.extend(beside_sources(workspace)?);
+        }
         files.retain(|file| file.is_in(self.scope));
         files.retain(|file| !(self.debug && RELEASE_ONLY.contains(&file.name())));
-        files.sort_by_key(|file| (!LONGEST.contains(&file.name()), file.layer, file.name.clone()));
+        files.sort_by_key(|file| (!LONGEST.contains(&file.name()), file.layer, file.stem.clone()));
         Ok(files)
     }
+}
+
+/// The test files in [`TESTED_SOURCES`], at any depth.
+fn beside_sources(workspace: &Workspace) -> anyhow::Result<Vec<TestFile>> {
+    let mut files = Vec::new();
+    for file in stamp::files(workspace, TESTED_SOURCES)? {
+        let path = file.strip_prefix(workspace.root())?.to_string_lossy();
+        if let Some(stem) = path.strip_suffix(FILE_SUFFIX) {
+            files.push(TestFile {
+                layer: Layer::Rules,
+                stem: stem.to_owned(),
+            });
+        }
+    }
+    Ok(files)
 }
 
 #[cfg(test)]
@@ -256,7 +279,7 @@ mod tests {
 
     fn names(words: &str) -> Vec<String> {
         let files = plan(words).files(&Workspace::here()).expect("the test folders");
-        let mut names: Vec<_> = files.into_iter().map(|file| file.name).collect();
+        let mut names: Vec<_> = files.iter().map(|file| file.name().to_owned()).collect();
         names.sort();
         names
     }
@@ -285,7 +308,10 @@ mod tests {
     #[test]
     fn the_quick_run_has_every_test_of_the_rules() {
         let (quick, rules) = (names(""), names("rules"));
-        assert!(!rules.is_empty() && rules.iter().all(|name| quick.contains(name)));
+        assert!(rules.iter().all(|name| quick.contains(name)));
+        for folder in ["rules/", "apps/approvals/src/", "web-client/ts/"] {
+            assert!(rules.iter().any(|name| name.starts_with(folder)), "{folder}");
+        }
     }
 
     #[test]

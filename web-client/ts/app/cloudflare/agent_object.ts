@@ -6,8 +6,8 @@
  * stores the topic and sets the object's alarm. The alarm, or a call of the app, creates an `AwakeAgent`. That opens the endpoint,
  * handles the waiting work, and closes it when it is idle.
  */
-import { hasCode, invalidOptions } from "../../rules/errors.js";
 import { DurableObject } from "cloudflare:workers";
+import { hasCode, invalidOptions } from "../../rules/errors.js";
 import { errorFields, type Fields } from "../../rules/log/line.js";
 import wasm from "../../conclave_web_client_bg.wasm";
 import {
@@ -19,9 +19,6 @@ import {
   type OpenOptions,
   sleepOrThrow,
 } from "../../endpoint/index.js";
-import { type Answer, answerWith } from "../../rules/http/answer.js";
-import type { Erasure } from "../../rules/http/erasure.js";
-import { nameTaken, parseFormerly } from "../../rules/object/succession.js";
 import type { AgentAddress, Message } from "../../rules/types.js";
 import { isUrl } from "../../rules/util/kinds.js";
 import { partsOf } from "../parts.js";
@@ -35,9 +32,12 @@ import { AGENT_EXTENSION, AGENT_HOST, type AgentExtension, type AgentHost, type 
 import { StoredLineage } from "./lineage.js";
 import { restartMaintenance } from "./maintenance.js";
 import { noExtension } from "./no_extension.js";
-import { PendingWebhooks } from "./pending_webhooks.js";
 import { ownBackend } from "./own_backend.js";
+import { PendingWebhooks } from "./pending_webhooks.js";
 import { ReplyBudget } from "./reply_budget.js";
+import { type Answer, answerWith } from "./rules/answer.js";
+import type { Erasure } from "./rules/erasure.js";
+import { nameTaken, parseFormerly } from "./rules/succession.js";
 import { Schedule } from "./schedule.js";
 import { Upkeep } from "./upkeep.js";
 import { parsePushed, signedBody } from "./webhook.js";

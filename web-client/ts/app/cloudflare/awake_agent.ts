@@ -15,7 +15,6 @@ import {
 } from "../../endpoint/index.js";
 import { hasCode } from "../../rules/errors.js";
 import { errorFields, type Fields } from "../../rules/log/line.js";
-import { LimitReports } from "../../rules/object/limits.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 import { Deferred } from "../../rules/util/deferred.js";
@@ -24,10 +23,11 @@ import type { ClientParts } from "../parts.js";
 import { type RunExclusive, Server } from "../serve/server.js";
 import type { MessageHandler } from "../serve/types.js";
 import { CrashLoopGuard } from "./crash_loop_guard.js";
-import { PendingWebhooks } from "./pending_webhooks.js";
 import type { OpenExtension, SlicedJob } from "./extension.js";
 import { MaintenanceRunner } from "./maintenance.js";
+import { PendingWebhooks } from "./pending_webhooks.js";
 import type { ReplyBudget } from "./reply_budget.js";
+import { LimitReports } from "./rules/limits.js";
 import type { Schedule } from "./schedule.js";
 import type { Upkeep } from "./upkeep.js";
 

@@ -5,12 +5,12 @@
  * A call has limited CPU time, so it erases only a part. Every step is safe to repeat.
  */
 import type { ObjectStorage } from "../../endpoint/index.js";
-import type { Erased, Erasure } from "../../rules/http/erasure.js";
 import type { ClientParts } from "../parts.js";
 import { forgetCounted } from "../users/judge.js";
 import type { ErasureShare, OpenExtension } from "./extension.js";
 import { StoredLineage } from "./lineage.js";
 import type { ReplyBudget } from "./reply_budget.js";
+import type { Erased, Erasure } from "./rules/erasure.js";
 
 /** How many conversations one call forgets. */
 const AT_ONCE = 32;

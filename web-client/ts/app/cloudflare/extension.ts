@@ -5,12 +5,12 @@
  * An object has one extension. The two members that connect them have symbols as names, so no method of an app can collide with them.
  */
 import type { Endpoint, ObjectStorage } from "../../endpoint/index.js";
-import type { Erased, Erasure } from "../../rules/http/erasure.js";
 import type { Fields } from "../../rules/log/line.js";
 import type { AgentAddress, Message, UserAddress } from "../../rules/types.js";
 import type { RunExclusive } from "../serve/server.js";
 import type { MessageHandler } from "../serve/types.js";
 import type { ReplyBudget } from "./reply_budget.js";
+import type { Erased, Erasure } from "./rules/erasure.js";
 
 /** Names the member of an `AgentObject` that has its {@link AgentHost}. */
 export const AGENT_HOST: unique symbol = /* @__PURE__ */ Symbol.for("conclave.agent-host");

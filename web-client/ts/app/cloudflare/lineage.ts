@@ -3,9 +3,10 @@
  * an agent with a new name, key and store, in the same object. Its predecessors must never open again, and their stores take up room.
  *
  * So the object stores which agent it runs and which it has run, and deletes the former stores. The rules are in
- * `rules/object/succession.ts`.
+ * `app/cloudflare/rules/succession.ts`.
  */
 import { type ObjectStorage, shrinkStore } from "../../endpoint/index.js";
+import type { AgentAddress } from "../../rules/types.js";
 import {
   deletionDueAt,
   type Lineage,
@@ -14,8 +15,7 @@ import {
   storeFor,
   withOpened,
   withoutOldestStore,
-} from "../../rules/object/succession.js";
-import type { AgentAddress } from "../../rules/types.js";
+} from "./rules/succession.js";
 
 const KEY = "conclave.lineage";
 

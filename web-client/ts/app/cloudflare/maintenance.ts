@@ -2,7 +2,7 @@
  * A sleeping agent would never notice a lost webhook or a damaged store. So it runs two periodic jobs: the *sweep* finds envelopes whose
  * webhooks were lost, and the *scrub* verifies the store.
  *
- * An alarm has limited CPU time, so each job runs in time slices, and stores a cursor after each. `rules/object/maintenance.ts`
+ * An alarm has limited CPU time, so each job runs in time slices, and stores a cursor after each. `app/cloudflare/rules/maintenance.ts`
  * decides which slice is due.
  */
 import type { ObjectStorage, ConversationCache } from "../../endpoint/index.js";
@@ -14,7 +14,7 @@ import {
   type MaintenanceState,
   maintenanceDueAt,
   type MaintenanceFacts,
-} from "../../rules/object/maintenance.js";
+} from "./rules/maintenance.js";
 
 /** "patrol" is the stored name of the maintenance state. */
 const KEY = "conclave.patrol";

@@ -2,10 +2,10 @@
  * The backend cannot reach into an agent's object, so `conclave operate erase-user` needs a route in the app's Worker to erase a user
  * there. This is that route. `erasure.ts` does the work.
  */
-import type { Answer } from "../../rules/http/answer.js";
-import { type Erasure, parseErasure } from "../../rules/http/erasure.js";
-import { bytesOf, labelOf, parametersOf, wrongMethod } from "../../rules/http/request.js";
 import { answerProgram, type Caller } from "./program_route.js";
+import type { Answer } from "./rules/answer.js";
+import { type Erasure, parseErasure } from "./rules/erasure.js";
+import { bodyLabelOf, bodyOf, parametersOf, wrongMethod } from "./rules/request.js";
 
 /** Released commands call this path. */
 const ERASE_PATH = /^\/conclave\/approvals\/erase\/?$/;
@@ -47,7 +47,7 @@ export async function routeOperator(
     async answer(agent) {
       if (request.method !== "POST") throw wrongMethod(request.method, url);
       parametersOf(url);
-      const body = await bytesOf(request.body, labelOf(request.headers));
+      const body = await bodyOf(request.body, bodyLabelOf(request.headers));
       const erasure = parseErasure(new Uint8Array(await body.arrayBuffer()));
       return (agents as Agents).getByName(agent).conclaveErase(erasure);
     },

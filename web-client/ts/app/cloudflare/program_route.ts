@@ -4,8 +4,8 @@
  */
 import { createLog } from "../../endpoint/index.js";
 import { ConclaveError, hasCode } from "../../rules/errors.js";
-import { type Answer, failure, workerFailure } from "../../rules/http/answer.js";
 import { errorFields } from "../../rules/log/line.js";
+import { type Answer, failure, workerFailure } from "./rules/answer.js";
 
 const SECRET_LENGTH_MIN = 32;
 

@@ -2,12 +2,12 @@
  * A sender could use up an agent's quota at the deployment by provoking replies. So an `AgentObject` has daily quotas for the bytes that
  * it posts: one for each party (a user or an agent), and one for all together.
  *
- * The usage is stored, so it survives a sleep or a reset. `rules/object/reply_budget.ts` has the limits and the arithmetic.
+ * The usage is stored, so it survives a sleep or a reset. `app/cloudflare/rules/reply_budget.ts` has the limits and the arithmetic.
  */
 import type { ObjectStorage } from "../../endpoint/index.js";
 import { canonicalBytes } from "../../rules/content/canonical.js";
-import { allowsPost, charged, type DailyUsage, usedUpBudget } from "../../rules/object/reply_budget.js";
 import type { Content } from "../../rules/types.js";
+import { allowsPost, charged, type DailyUsage, usedUpBudget } from "./rules/reply_budget.js";
 
 const ALL = "conclave.replies";
 const keyOf = (party: string): string => `${ALL}.${party}`;

@@ -14,8 +14,6 @@ const TOLERANCE_MS = 300_000;
 /** The deployment sends one signature: HMAC-SHA256 in base64. */
 const SIGNATURE = /(?:^| )v1,([A-Za-z0-9+/]{43}=)(?: |$)/;
 
-const SECRET = /^whsec_([A-Za-z0-9+/]{32,86}={0,2})$/;
-
 /** A webhook's payload: this topic (base64url) has a new envelope with this id (decimal digits). */
 export interface Pushed {
   readonly topic: string;
@@ -33,8 +31,9 @@ export async function signedBody(signingKey: Uint8Array<ArrayBuffer>, request: R
   // Expected: a body that breaks off. Anybody can send one, and gets the status 401.
   const body = await readBody(request.body, BODY_BYTES_MAX).catch(() => undefined);
   if (body === undefined) return undefined;
-  const signed = await signedBytes(id, seconds ?? "", body);
-  const isSigned = await crypto.subtle.verify("HMAC", await keyOf(signingKey), fromBase64url(signature), signed);
+  const signed = await new Blob([`${id}.${seconds}.`, body]).arrayBuffer();
+  const key = await crypto.subtle.importKey("raw", signingKey, { name: "HMAC", hash: "SHA-256" }, false, ["verify"]);
+  const isSigned = await crypto.subtle.verify("HMAC", key, fromBase64url(signature), signed);
   return isSigned ? body.text() : undefined;
 }
 
@@ -49,23 +48,3 @@ export function parsePushed(body: string): Pushed | undefined {
     return undefined;
   }
 }
-
-/** Returns the headers that sign `body` now. Throws if the secret has another form. */
-export async function signedHeaders(secret: string | undefined, id: string, body: string): Promise<object> {
-  const encoded = SECRET.exec(secret ?? "")?.[1];
-  if (encoded === undefined) throw new Error("the secret must be `whsec_`, and then 24 to 64 bytes in base64");
-  const seconds = String(Math.floor(Date.now() / 1_000));
-  const key = await keyOf(fromBase64url(encoded));
-  const signature = new Uint8Array(await crypto.subtle.sign("HMAC", key, await signedBytes(id, seconds, body)));
-  return {
-    "webhook-id": id,
-    "webhook-timestamp": seconds,
-    "webhook-signature": `v1,${btoa(String.fromCharCode(...signature))}`,
-  };
-}
-
-const signedBytes = (id: string, seconds: string, body: Blob | string): Promise<ArrayBuffer> =>
-  new Blob([`${id}.${seconds}.`, body]).arrayBuffer();
-
-const keyOf = (bytes: Uint8Array<ArrayBuffer>): Promise<CryptoKey> =>
-  crypto.subtle.importKey("raw", bytes, { name: "HMAC", hash: "SHA-256" }, false, ["sign", "verify"]);

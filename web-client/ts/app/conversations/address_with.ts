@@ -2,15 +2,15 @@
 import type { Endpoint } from "../../endpoint/index.js";
 import { isUser, partyOf, userIdOf } from "../../rules/addresses.js";
 import type { Party } from "../../rules/content/statement.js";
-import { addressesOf, checkSize, groupOf, isAgentAddress, quoted } from "../../rules/conversations/address.js";
-import { checkMembership, type Member } from "../../rules/conversations/membership.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { GroupAddress, UserAddress } from "../../rules/types.js";
-import { checkDevice } from "../../rules/users/judgement.js";
 import { abortable } from "../../rules/util/abort.js";
 import { partsOf } from "../parts.js";
 import { type CancelOptions, checkCancel } from "../users/devices.js";
 import type { Directory } from "../users/directory.js";
+import { checkDevice } from "../users/rules/judgement.js";
+import { addressesOf, checkSize, groupOf, isAgentAddress, quoted } from "./rules/address.js";
+import { checkMembership, type Member } from "./rules/membership.js";
 
 /**
  * Returns the address of a conversation with these users and agents: `group:` with all names, also for two. So every member can open

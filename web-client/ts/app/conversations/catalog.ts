@@ -3,11 +3,11 @@
  * this file caches them.
  */
 import type { Endpoint } from "../../endpoint/index.js";
-import { isGroup } from "../../rules/conversations/address.js";
 import type { EndpointEvent } from "../../rules/events.js";
 import type { Address, AgentAddress, Invitation } from "../../rules/types.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 import type { Changes } from "./changes.js";
+import { isGroup } from "./rules/address.js";
 
 export interface Listing {
   /** Every conversation that has begun, with the number of posts that it had at least. */

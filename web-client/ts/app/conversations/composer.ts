@@ -5,14 +5,14 @@
 import { withContext } from "../../rules/content/context.js";
 import { parseContent } from "../../rules/content/parse.js";
 import { readContext } from "../../rules/content/read.js";
-import { afterOf } from "../../rules/conversations/rows.js";
-import type { Row } from "../../rules/conversations/types.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { Address, Content, SentPost } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";
 import { isBlob } from "../../rules/util/kinds.js";
 import { optionCheck } from "../../rules/util/options.js";
 import type { Roster } from "./roster.js";
+import { afterOf } from "./rules/rows.js";
+import type { Row } from "./rules/types.js";
 import type { Services } from "./services.js";
 import type { ConversationSendOptions } from "./types.js";
 

@@ -3,13 +3,13 @@
  * It stays current in every tab, and needs no framework. The public functions `conversation` and `conversations` return views and their list.
  */
 import type { Endpoint } from "../../endpoint/index.js";
-import { parseAddress } from "../../rules/conversations/address.js";
-import type { ConversationSummary } from "../../rules/conversations/types.js";
 import { invalidOptions } from "../../rules/errors.js";
 import type { Address } from "../../rules/types.js";
 import { optionCheck } from "../../rules/util/options.js";
 import type { Live } from "../live/live.js";
 import { partsOf } from "../parts.js";
+import { parseAddress } from "./rules/address.js";
+import type { ConversationSummary } from "./rules/types.js";
 import type { ConversationsOptions, ConversationView } from "./types.js";
 
 const checkOptions = /* @__PURE__ */ optionCheck<ConversationsOptions>({ limit: true });

@@ -3,16 +3,16 @@
  * conversation, the newest first. A line is cached until an event concerns its conversation, and one that the list's limit leaves out is
  * sorted without reading its history. Start at `Lines.read`.
  */
-import { addressesOf } from "../../rules/conversations/address.js";
-import { LATEST, latestKey } from "../../rules/conversations/keys.js";
-import { hasOnlySignals, lastOf, type Latest, latestAfter, sortingTime } from "../../rules/conversations/list.js";
-import { isOwn, partyOfMember } from "../../rules/conversations/membership.js";
-import type { ConversationSummary, Row } from "../../rules/conversations/types.js";
 import type { Address } from "../../rules/types.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 import { inParallel } from "../../rules/util/in_parallel.js";
+import { LATEST, latestKey } from "../../rules/view_keys.js";
 import type { Listing } from "./catalog.js";
 import type { Affected } from "./changes.js";
+import { addressesOf } from "./rules/address.js";
+import { hasOnlySignals, lastOf, type Latest, latestAfter, sortingTime } from "./rules/list.js";
+import { isOwn, partyOfMember } from "./rules/membership.js";
+import type { ConversationSummary, Row } from "./rules/types.js";
 import type { Services } from "./services.js";
 import { type Reading, Timeline } from "./timeline.js";
 

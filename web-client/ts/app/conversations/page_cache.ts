@@ -1,7 +1,7 @@
 /** Reading a post from the history verifies its signatures. So this cache keeps the posts of a view's window, and reads each only once. */
 import { type Endpoint, HISTORY_PAGE_MAX } from "../../endpoint/index.js";
-import { type Move, moved, type Window } from "../../rules/conversations/window.js";
 import type { Address, HistoryEntry } from "../../rules/types.js";
+import { type Move, moved, type Window } from "./rules/window.js";
 
 /** A read from this position returns no post, but the length of the history. */
 const PAST_THE_END = 2 ** 32 - 1;

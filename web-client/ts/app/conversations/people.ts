@@ -4,19 +4,19 @@
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import { looksLikeDevice } from "../../rules/addresses.js";
-import { agentsIn, isGroup, membersOf } from "../../rules/conversations/address.js";
-import { type Member, partyOfMember } from "../../rules/conversations/membership.js";
-import type { ShownPost } from "../../rules/conversations/rows.js";
 import type { EndpointEvent } from "../../rules/events.js";
 import { errorFields } from "../../rules/log/line.js";
 import type { Address, AgentAddress, UserAddress } from "../../rules/types.js";
-import { checkDevice, checkOf, type DeviceCheck } from "../../rules/users/judgement.js";
 import { abortable } from "../../rules/util/abort.js";
 import { type Directory, ErasedUser } from "../users/directory.js";
 import type { Judge } from "../users/judge.js";
+import { checkDevice, checkOf, type DeviceCheck } from "../users/rules/judgement.js";
 import { watchLists } from "../users/watch_lists.js";
 import type { Changes } from "./changes.js";
 import { LookupCache } from "./lookup_cache.js";
+import { agentsIn, isGroup, membersOf } from "./rules/address.js";
+import { type Member, partyOfMember } from "./rules/membership.js";
+import type { ShownPost } from "./rules/rows.js";
 
 /** How long `lookUp` makes its caller wait. */
 const LOOKUP_LIMIT = { ms: 3_000, late: () => new Error("the Registry has not answered yet") };

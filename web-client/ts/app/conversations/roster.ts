@@ -4,12 +4,12 @@
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import { looksLikeDevice } from "../../rules/addresses.js";
-import { agentsIn } from "../../rules/conversations/address.js";
-import { checkMembership, endingOf, type Member, omitsDevice } from "../../rules/conversations/membership.js";
 import type { ConclaveError } from "../../rules/errors.js";
 import type { Address } from "../../rules/types.js";
 import { HOUR_MS } from "../../rules/util/time.js";
 import { lengthOf } from "./page_cache.js";
+import { agentsIn } from "./rules/address.js";
+import { checkMembership, endingOf, type Member, omitsDevice } from "./rules/membership.js";
 import type { Services } from "./services.js";
 
 /** The age up to which an open view uses its last lookup. */

@@ -2,14 +2,14 @@
  * A view and its line in the list must agree. So both use this class to gather the facts about one conversation, from which `rowsOf` makes
  * the rows.
  */
-import { endingOf, type Member } from "../../rules/conversations/membership.js";
-import { inOrder, rowsOf } from "../../rules/conversations/rows.js";
-import type { Row } from "../../rules/conversations/types.js";
-import { readable, unreadOf } from "../../rules/conversations/unread.js";
-import type { Move } from "../../rules/conversations/window.js";
 import type { PostEvent } from "../../rules/events.js";
 import type { Address } from "../../rules/types.js";
 import { PageCache } from "./page_cache.js";
+import { endingOf, type Member } from "./rules/membership.js";
+import { inOrder, rowsOf } from "./rules/rows.js";
+import type { Row } from "./rules/types.js";
+import { readable, unreadOf } from "./rules/unread.js";
+import type { Move } from "./rules/window.js";
 import type { Services } from "./services.js";
 import type { Unacknowledged } from "./unread.js";
 

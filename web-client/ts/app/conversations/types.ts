@@ -1,8 +1,8 @@
 /** An app uses a view without knowing its class. This is the view's public interface, with the documentation of its methods. */
 import type { AttachOptions, ExportedHistory, ExportOptions } from "../../endpoint/index.js";
-import type { ConversationAddresses, ConversationSnapshot, Row } from "../../rules/conversations/types.js";
 import type { AgentAddress, Content, SentPost } from "../../rules/types.js";
 import type { Live } from "../live/live.js";
+import type { ConversationAddresses, ConversationSnapshot, Row } from "./rules/types.js";
 
 /** How to send in a view. `onProgress` applies to the upload of each file. If `signal` aborts the call, nothing is stored. */
 export interface ConversationSendOptions extends Omit<AttachOptions, "name"> {

@@ -7,15 +7,15 @@
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import { readContent } from "../../rules/content/read.js";
-import { SEEN, seenKey } from "../../rules/conversations/keys.js";
-import type { Arrival, ReadMarks } from "../../rules/conversations/unread.js";
 import type { EndpointEvent } from "../../rules/events.js";
 import type { Address } from "../../rules/types.js";
-import { kindOf } from "../../rules/users/judgement.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
+import { SEEN, seenKey } from "../../rules/view_keys.js";
 import type { InboxCursor, PostReader } from "../posts/reader.js";
+import { kindOf } from "../users/rules/judgement.js";
 import { type Changes, only } from "./changes.js";
+import type { Arrival, ReadMarks } from "./rules/unread.js";
 
 /** The most hashes that are stored for one conversation. */
 const SEEN_MAX = 2_048;

@@ -2,15 +2,15 @@
  * A page asks for the same view again and again, and must neither read the store each time nor keep every view for ever. So this is
  * an LRU cache of one endpoint's views and lists. It also passes the endpoint's events to the caches that they share.
  */
-import { addressesOf } from "../../rules/conversations/address.js";
-import { omitsDevice } from "../../rules/conversations/membership.js";
-import type { ConversationSummary } from "../../rules/conversations/types.js";
 import type { EndpointEvent } from "../../rules/events.js";
 import type { Address } from "../../rules/types.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import { type Live, LiveValue } from "../live/live.js";
 import { type Affected, ALL, only } from "./changes.js";
 import { Lines } from "./lines.js";
+import { addressesOf } from "./rules/address.js";
+import { omitsDevice } from "./rules/membership.js";
+import type { ConversationSummary } from "./rules/types.js";
 import type { Services } from "./services.js";
 import { View } from "./view.js";
 

@@ -49,8 +49,6 @@ export function keepUnchanged<T>(previous: unknown, next: T): T {
 /**
  * Implements {@link Live}. `watch` runs when the first subscriber comes, and returns what to run when the last one leaves. If `read`
  * fails, the snapshot stays, and only `load` reports the error. `load` first waits for `prepare`.
- *
- * @internal
  */
 export class LiveValue<T> implements Live<T> {
   #value: T;

@@ -1,11 +1,11 @@
 /** A component must render again when a post arrives. These hooks subscribe it to the list of conversations, or to the view of one. */
 import { useEffect, useMemo } from "react";
-import { LOADING } from "../../rules/conversations/loading.js";
-import type { ConversationSnapshot, ConversationSummary } from "../../rules/conversations/types.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { Address } from "../../rules/types.js";
 import { optionCheck } from "../../rules/util/options.js";
 import { conversation, conversations } from "../conversations/conversations.js";
+import { LOADING } from "../conversations/rules/loading.js";
+import type { ConversationSnapshot, ConversationSummary } from "../conversations/rules/types.js";
 import type { ConversationActions, ConversationsOptions, ConversationView } from "../conversations/types.js";
 import { useEndpoint } from "./provider.js";
 import { useLive } from "./use_live.js";

@@ -1,11 +1,11 @@
 /** The deployment serves no call of a retired device, so a post that has not left by then is lost. A sign-out therefore waits here first. */
 import type { Endpoint } from "../../endpoint/index.js";
-import { membersOf } from "../../rules/conversations/address.js";
-import type { Member } from "../../rules/conversations/membership.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { Address, AgentAddress } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";
 import { findEnding } from "../conversations/roster.js";
+import { membersOf } from "../conversations/rules/address.js";
+import type { Member } from "../conversations/rules/membership.js";
 import type { Directory } from "../users/directory.js";
 
 const WAIT_MS = 10_000;

@@ -7,20 +7,20 @@
  * runs next. A message that may not be handled yet is *held*: it stays unacknowledged, and is checked again later.
  */
 import type { Endpoint } from "../../endpoint/index.js";
+import { isUser, looksLikeDevice } from "../../rules/addresses.js";
 import { hasCode } from "../../rules/errors.js";
 import { errorFields, type Fields } from "../../rules/log/line.js";
 import type { Level } from "../../rules/log/logger.js";
-import { type Job, type Rank, type Step, FairScheduler } from "../../rules/serve/fair_scheduler.js";
 import type { AgentAddress, Content, Delivery, UserAddress } from "../../rules/types.js";
 import { userKey } from "../../rules/users/principal.js";
-import { isUser, looksLikeDevice } from "../../rules/addresses.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
 import type { PostReader } from "../posts/reader.js";
 import type { PostWriter } from "../posts/writer.js";
 import { userOfKey } from "../users/directory.js";
 import type { Judge } from "../users/judge.js";
-import { HANDLING_MS_MAX, withTimeout } from "./timeout.js";
 import { Replier } from "./reply.js";
+import { type Job, type Rank, type Step, FairScheduler } from "./rules/fair_scheduler.js";
+import { HANDLING_MS_MAX, withTimeout } from "./timeout.js";
 import type { MessageHandler, ServeEvent, ServeOptions } from "./types.js";
 
 const FIRST_RETRY_MS = 1_000;

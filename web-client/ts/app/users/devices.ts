@@ -4,16 +4,16 @@
  *
  * Every function throws {@link ConclaveError}, the signal's reason, or the errors of `Endpoint.values`.
  */
-import { isAgent, userIdOf } from "../../rules/addresses.js";
 import type { Endpoint } from "../../endpoint/index.js";
+import { isAgent, userIdOf } from "../../rules/addresses.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { Address, AgentAddress, UserAddress } from "../../rules/types.js";
 import { type Device, LIST_AGE_MS_MAX } from "../../rules/users/device_list.js";
-import type { JudgedPost, Judgement } from "../../rules/users/judgement.js";
-import { partsOf } from "../parts.js";
-import { watchLists } from "./watch_lists.js";
 import { abortable } from "../../rules/util/abort.js";
 import { optionCheck } from "../../rules/util/options.js";
+import { partsOf } from "../parts.js";
+import type { JudgedPost, Judgement } from "./rules/judgement.js";
+import { watchLists } from "./watch_lists.js";
 
 /** How to cancel a call. */
 export interface CancelOptions {

@@ -17,7 +17,7 @@ import {
   type DeviceList,
   devicesOf,
   isOfErasedUser,
-  type Listed,
+  type ListedDevice,
   withAccepted,
   withAnswer,
 } from "../../rules/users/device_list.js";
@@ -245,7 +245,7 @@ export class Directory {
     return this.#store(user, devices, askedAt);
   }
 
-  async #store(user: UserAddress, devices: readonly Listed[], askedAt: number): Promise<DeviceList> {
+  async #store(user: UserAddress, devices: readonly ListedDevice[], askedAt: number): Promise<DeviceList> {
     const answered = (before: DeviceList | undefined) => withAnswer(before, devices, askedAt, this.#clock.now());
     const list = await this.#values.updateIndexed<DeviceList>(
       listKey(user),

@@ -8,9 +8,9 @@ import type { Endpoint } from "../../endpoint/index.js";
 import { looksLikeDevice } from "../../rules/addresses.js";
 import type { Address, AgentAddress } from "../../rules/types.js";
 import { LIST_AGE_MS_MAX } from "../../rules/users/device_list.js";
-import { type Author, checkOf, judge, type JudgedPost, type Judgement } from "../../rules/users/judgement.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import { type Directory, ErasedUser, isLookupFailure } from "./directory.js";
+import { type Author, checkOf, judge, type JudgedPost, type Judgement } from "./rules/judgement.js";
 
 export class Judge {
   readonly #endpoint: Endpoint;

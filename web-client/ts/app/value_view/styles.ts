@@ -56,8 +56,6 @@ const sheets = new WeakMap<CSSStyleSheet, string>();
 
 /**
  * Adds styles to the document or shadow root of `node`, once. Unlike a `<style>` element, this works under any Content Security Policy.
- *
- * @internal
  */
 export function adoptStyles(node: Node, css: string): void {
   const root = node.getRootNode() as Partial<DocumentOrShadowRoot>;

@@ -2,8 +2,8 @@
  * A value must look the same to the person who signs it and to the reader of a report. So React and plain pages share this markup for the
  * result of `shownValue`: each passes its own function that creates an element.
  */
-import { type Piece, type ShownValue, shownText, shownValue } from "../../rules/content/shown_value.js";
 import type { JsonValue } from "../../rules/types.js";
+import { type Piece, type ShownValue, shownText, shownValue } from "./rules/shown_value.js";
 
 /** The words in the marks of a value. */
 export interface MarkWords {

@@ -1,5 +1,5 @@
 /** The Registry's message `User`, which answers a lookup of a user and the report of an opening. */
-import type { Listed } from "../../rules/users/device_list.js";
+import type { ListedDevice } from "../../rules/users/device_list.js";
 
 const DEVICE = {
   fields: {
@@ -18,14 +18,14 @@ export interface WireUser {
   readonly userId?: string;
   readonly devices: readonly {
     readonly name: string;
-    readonly state: Listed["state"] | number;
+    readonly state: ListedDevice["state"] | number;
     readonly registeredMs: number;
     readonly openedMs: number;
     readonly retiredMs: number;
   }[];
 }
 
-export function devicesIn({ devices }: WireUser): Listed[] {
+export function devicesIn({ devices }: WireUser): ListedDevice[] {
   return devices.map(({ name, state, registeredMs, openedMs, retiredMs }) => ({
     agent: `agent:${name}` as const,
     // A state of a later release must not make a device a receiver.

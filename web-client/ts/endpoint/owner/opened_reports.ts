@@ -3,7 +3,7 @@
  * that it is open. A report also brings back a device that a restored Registry has lost, because its proof contains its card.
  */
 import { ConclaveError } from "../../rules/errors.js";
-import type { Listed } from "../../rules/users/device_list.js";
+import type { ListedDevice } from "../../rules/users/device_list.js";
 import { linkedController } from "../../rules/util/abort.js";
 import { Deferred } from "../../rules/util/deferred.js";
 import { DAY_MS } from "../../rules/util/time.js";
@@ -24,19 +24,19 @@ const REPORT_OPENED = {
 const RETRY_MS_MAX = 60_000;
 
 export class OpenedReports {
-  #latest: Promise<readonly Listed[]>;
+  #latest: Promise<readonly ListedDevice[]>;
   /** Ends the wait after the current report. */
   #wait: AbortController | undefined;
 
   /** Reports now and then once a day, until the signal aborts. */
   constructor(connection: Connection, signal: AbortSignal) {
-    const first = new Deferred<readonly Listed[]>();
+    const first = new Deferred<readonly ListedDevice[]>();
     this.#latest = first.promise;
     void this.#report(connection, signal, first);
   }
 
   /** The user's devices, as the Registry answered the latest report. It waits for the first answer. */
-  latest(): Promise<readonly Listed[]> {
+  latest(): Promise<readonly ListedDevice[]> {
     return this.#latest;
   }
 
@@ -45,7 +45,7 @@ export class OpenedReports {
     this.#wait?.abort();
   }
 
-  async #report(connection: Connection, signal: AbortSignal, first: Deferred<readonly Listed[]>): Promise<void> {
+  async #report(connection: Connection, signal: AbortSignal, first: Deferred<readonly ListedDevice[]>): Promise<void> {
     for (let failures = 0; !signal.aborted; ) {
       const pause = connection.nextPause();
       // Made before the call, whose answer may be from before a restore.

@@ -2,7 +2,7 @@
  * A part or a statement counts only in its exact form, or an extra field could carry words that no reader shows. These functions test the
  * fields.
  */
-import { isObject } from "./schema.js";
+import { isObject } from "./json.js";
 
 /** The largest file, in bytes: 25 MiB. */
 export const FILE_BYTES_MAX = 26_214_400;

@@ -3,7 +3,7 @@ import { ConclaveError } from "../errors.js";
 import type { Content } from "../types.js";
 import { encodeContent } from "./encode.js";
 import { isList } from "./fields.js";
-import { isObject } from "./schema.js";
+import { isObject } from "./json.js";
 
 const isPart = (part: unknown): boolean =>
   isObject(part) &&

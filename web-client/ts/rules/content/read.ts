@@ -4,11 +4,11 @@
  *
  * A part counts only in its exact form and place. Otherwise a post could carry words that one reader shows and another leaves out.
  */
-import { type Field, FILE_FACTS, type Form, is32Bytes, isSha256, isTime, matching, wrongField } from "./fields.js";
-import { hasOldPart, withoutOldParts } from "./release_0_4.js";
-import { isEqual, isObject } from "./schema.js";
-import { type DecisionPayload, type NamedFile, parseStatement, type Statement } from "./statement.js";
 import type { Content, ContentPart, JsonValue } from "../types.js";
+import { type Field, FILE_FACTS, type Form, is32Bytes, isSha256, isTime, matching, wrongField } from "./fields.js";
+import { isEqual, isObject } from "./json.js";
+import { hasOldPart, withoutOldParts } from "./release_0_4.js";
+import { type DecisionPayload, type NamedFile, parseStatement, type Statement } from "./statement.js";
 
 /** What an author says about its own post. Nobody else vouches for it. */
 export interface PostContext {

@@ -6,7 +6,7 @@
  * But an author can hide words in one, and a report therefore warns of each.
  */
 import type { Content, ContentPart } from "../types.js";
-import { isObject } from "./schema.js";
+import { isObject } from "./json.js";
 
 /** A message's signature, and the three signals. A `history` passed on the messages of any author. */
 const OLD_KINDS: readonly unknown[] = ["message", "want", "history", "confirmation"];

@@ -3,13 +3,13 @@
  * forms of its three statements: request, decision and outcome. Start at `parseStatement`. `docs/receipt-format.md` has the same facts for
  * other implementations. Only `@conclave/approvals` signs or verifies a statement.
  */
+import { isAgent, userIdOf } from "../addresses.js";
 import type { GeneralJws } from "../evidence/certified.js";
 import type { AgentAddress, JsonValue, UserAddress } from "../types.js";
-import { isAgent, userIdOf } from "../addresses.js";
 import { canonicalBytes, isJson } from "./canonical.js";
 import { CONTENT_BYTES_MAX } from "./encode.js";
 import { type Field, FILE_FACTS, type Form, has, is32Bytes, isKey, isList, matching, wrongField } from "./fields.js";
-import { type EditSchema, isObject } from "./schema.js";
+import { isObject } from "./json.js";
 
 /** Somebody who asks or decides: a user, or a program that is no user's device. */
 export type Party = UserAddress | AgentAddress;
@@ -191,3 +191,11 @@ export function parseStatement<Kind extends Payload["kind"]>(
   const isKind = kind === undefined || statement.payload.kind === kind;
   return isKind && canonicalBytes(value).length <= CONTENT_BYTES_MAX ? statement : undefined;
 }
+
+/**
+ * What the new value of an editable key must fit.
+ *
+ * It is a JSON Schema with only these keywords: `type`, `enum`, `const`, `anyOf`, `properties`, `required`, `additionalProperties`,
+ * `items`, `minItems`, `maxItems`, `minLength`, `maxLength`, `minimum`, `maximum`, `title`, `description` and `$schema`.
+ */
+export type EditSchema = { readonly [keyword: string]: JsonValue };

@@ -8,7 +8,7 @@ import type { Fields } from "./line.js";
 import { type Log, ROUTINE_CODES } from "./log.js";
 import type { Level } from "./logger.js";
 
-type Entry = readonly [level: Level, message: string, fields: Fields];
+type EventLine = readonly [level: Level, message: string, fields: Fields];
 
 /**
  * Logs an event, unless its line would repeat that of `previous`, the last event about the same subject. So a post writes one line for
@@ -20,7 +20,7 @@ export function logEvent(log: Log, own: AgentAddress, event: EndpointEvent, prev
   if (JSON.stringify(entry) !== JSON.stringify(previous && entryOf(previous, own))) log.write(...entry);
 }
 
-function entryOf(event: EndpointEvent, own: AgentAddress): Entry | undefined {
+function entryOf(event: EndpointEvent, own: AgentAddress): EventLine | undefined {
   const conversation = "address" in event ? event.address : undefined;
   switch (event.kind) {
     case "post":

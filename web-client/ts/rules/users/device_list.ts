@@ -30,7 +30,7 @@ export interface Device {
 export const LIST_AGE_MS_MAX = 60_000;
 
 /** A device as the Registry lists it. */
-export type Listed = Omit<Device, "user" | "isNew" | "isAccepted">;
+export type ListedDevice = Omit<Device, "user" | "isNew" | "isAccepted">;
 
 /** A user's stored value. */
 export interface DeviceList {
@@ -39,7 +39,7 @@ export interface DeviceList {
   /** Whether any answer has had a device. It stays set, or an empty answer would let the next devices pass as the first. */
   readonly hasBegun: boolean;
   /** Oldest first. */
-  readonly devices: readonly (Listed & { readonly standing: "first" | "new" | "accepted" })[];
+  readonly devices: readonly (ListedDevice & { readonly standing: "first" | "new" | "accepted" })[];
 }
 
 /**
@@ -51,7 +51,7 @@ const UNLISTED_MAX = 400;
 /** Returns the list after an answer to a question that was sent at `askedAt`. */
 export function withAnswer(
   before: DeviceList | undefined,
-  answer: readonly Listed[],
+  answer: readonly ListedDevice[],
   askedAt: number,
   now: number,
 ): DeviceList {
@@ -80,7 +80,7 @@ export function withAnswer(
 /** Whether the answer to a lookup of `agent` says that its user was erased: it lists only that device, as retired, and no user. */
 export function isOfErasedUser(
   agent: AgentAddress | undefined,
-  { userId, devices }: { readonly userId: string | undefined; readonly devices: readonly Listed[] },
+  { userId, devices }: { readonly userId: string | undefined; readonly devices: readonly ListedDevice[] },
 ): boolean {
   return userId === undefined && devices.length === 1 && devices[0]?.agent === agent && devices[0]?.state === "retired";
 }

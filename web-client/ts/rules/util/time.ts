@@ -1,4 +1,5 @@
 /** Times and their lengths in milliseconds, and exponential backoff. */
+
 export const HOUR_MS = 3_600_000;
 export const DAY_MS = 86_400_000;
 
@@ -8,13 +9,6 @@ export const END_OF_TIME = 999_999_999_999_999;
 /** A text that sorts as the time does. */
 export const sortable = (time: number): string =>
   String(Math.min(Math.max(Math.floor(time), 0), END_OF_TIME)).padStart(15, "0");
-
-/** Work that waits for a time. */
-export interface Due {
-  readonly at: number;
-  /** The attempts in a row that have not finished it. */
-  readonly attempts: number;
-}
 
 /** The first and the longest wait. */
 export interface Backoff {

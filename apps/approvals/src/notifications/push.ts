@@ -1,0 +1,47 @@
+/**
+ * A request's notification should stay while the person can decide it, and go when the request ends. The client's push handler cannot
+ * know that. This one stores the new requests and outcomes first, and tells it which requests are open.
+ */
+import { type AgentAddress, type Endpoint, markHidden, type OpenOptions, readContent } from "@conclave/client";
+import { authorAndText, END_OF_TIME, handlePushWith, type OpenPosts } from "@conclave/client/extension";
+import type { DescribePost, PushMessageEvent } from "@conclave/client/service-worker";
+import { RequestReceiver } from "../deciding/request_receiver.js";
+import { type DeliveredRequest, RECEIVED_INDEX } from "../deciding/rules/received.js";
+import { approvalPartsOf } from "../parts.js";
+import { scan, timeIn } from "../tables/table.js";
+
+/**
+ * Like `handlePush` of `@conclave/client/service-worker`, and in its place. It also shows each open request for approval, and closes
+ * that notification when the request ends. It hides the posts of an asker that a page has named in `formerly`.
+ *
+ * @throws the errors of that function.
+ */
+export function handlePush(
+  event: PushMessageEvent,
+  options: OpenOptions | Promise<OpenOptions>,
+  describe: DescribePost = askerAndText,
+): Promise<void> {
+  return handlePushWith(event, options, describe, openRequests);
+}
+
+/** A request has its asker's own signature, so it needs no warning that it is not certified. The page shows the rest of it. */
+const askerAndText: DescribePost = (post, from) => {
+  const { approval, text } = readContent(post.content);
+  if (approval === undefined) return authorAndText(post, from);
+  return { title: markHidden(from.slice(from.indexOf(":") + 1)), body: markHidden(text) };
+};
+
+/** Stores the known askers' new requests and outcomes, and finds each post whose request this device can still decide. */
+export async function openRequests(endpoint: Endpoint, known: ReadonlySet<AgentAddress>): Promise<OpenPosts> {
+  const parts = approvalPartsOf(endpoint);
+  const former = await parts.formerAskers.get();
+  const trusted = new Set([...known].filter((agent) => !former.includes(agent)));
+  await new RequestReceiver(parts, trusted).catchUp();
+  const open = new Set<string>();
+  for await (const entry of scan(parts.endpoint, RECEIVED_INDEX.byEnd)) {
+    if (END_OF_TIME - timeIn(entry) < endpoint.now()) break;
+    const { delivered, own, endings } = (await parts.receivedRequests.table.find(entry.target)) as DeliveredRequest;
+    if (own === undefined && endings.length === 0 && delivered.post !== undefined) open.add(delivered.post);
+  }
+  return { trusted, open };
+}

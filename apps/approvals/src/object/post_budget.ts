@@ -1,0 +1,27 @@
+/** Others can cause approvals as they can cause replies. So the outbox of approvals pays from the same daily quotas as the replies. */
+import type { Content, UserAddress } from "@conclave/client";
+import type { ReplyBudget } from "@conclave/client/extension";
+import type { Budget } from "../delivery/device_queue.js";
+import type { Kind, Payer } from "../delivery/rules/entry.js";
+
+export class PostBudget implements Budget {
+  readonly #replies: ReplyBudget;
+
+  constructor(replies: ReplyBudget) {
+    this.#replies = replies;
+  }
+
+  /** An outcome may overdraw the budget, or a device would show an ended request as open. */
+  allows(payer: Payer, kind: Kind): boolean {
+    return this.#replies.allows(payer, { mayOverdraw: kind === "outcome" });
+  }
+
+  charge(payer: Payer, kind: Kind, content: Content): void {
+    this.#replies.charge(payer, kind === "message" ? "message" : "other", content);
+  }
+
+  /** Deletes a user's second budget. The `AgentObject` deletes her first. */
+  forgetDevicesOf(user: UserAddress): void {
+    this.#replies.forget(`devices of ${user}` satisfies Payer);
+  }
+}

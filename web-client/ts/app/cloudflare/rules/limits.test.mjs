@@ -1,0 +1,21 @@
+// Which limits an `AgentObject` reports, and how often.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { LimitReports } from "../../../../../target/client-package/dist/app/cloudflare/rules/limits.js";
+
+test("each limit is reported once, its end and a short wait are not, and strangers cannot crowd out the agent's own", () => {
+  const reports = new LimitReports();
+  const codeOf = (event) => reports.take({ ...event }, 0)?.code;
+  const address = "agent:ann";
+  for (const [event, ended] of [
+    [{ kind: "limit", category: "storage", retryAt: 60_000 }, { retryAt: 100 }],
+    [{ kind: "quota", address, usedUpBy: address }, { usedUpBy: null }],
+    [{ kind: "member-full", address, member: address, isFull: true }, { isFull: false }],
+    [{ kind: "invitation", address, from: address, isWaiting: true }, { isWaiting: false }],
+  ])
+    assert.deepEqual([{ ...event, ...ended }, event, event].map(codeOf), [undefined, "resource-exhausted", undefined]);
+  const flood = Array.from({ length: 200 }, (_, from) => ({ kind: "invitation", address, from, isWaiting: true }));
+  assert.equal(flood.map(codeOf).at(-1), undefined);
+  assert.equal(codeOf({ kind: "storage", pressure: "full" }), "quota-exceeded");
+});

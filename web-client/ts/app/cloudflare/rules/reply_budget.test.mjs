@@ -1,0 +1,25 @@
+// How many replies one party can make an `AgentObject` send.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import {
+  charged,
+  REPLY_BYTES,
+  usedUpBudget,
+} from "../../../../../target/client-package/dist/app/cloudflare/rules/reply_budget.js";
+
+const DAY_MS = 86_400_000;
+
+test("a party's replies end at its budget, at its reserve when all have used theirs, and begin again the next day", () => {
+  let all;
+  const flood = () => {
+    let own;
+    while (usedUpBudget(own, all, 0) === undefined) [own, all] = [own, all].map((usage) => charged(usage, 1_000, 0));
+    return own;
+  };
+  const usages = Array.from({ length: 10 }, flood);
+  assert.deepEqual([usedUpBudget(usages[0], all, 0), usedUpBudget(usages[9], all, 0)], ["party", "all"]);
+  assert.ok(usages[9].bytes >= REPLY_BYTES.reserve && usages[9].bytes < 2 * REPLY_BYTES.reserve);
+  assert.ok(all.bytes < REPLY_BYTES.all + 4 * REPLY_BYTES.reserve);
+  assert.equal(usedUpBudget(usages[0], all, DAY_MS), undefined);
+});

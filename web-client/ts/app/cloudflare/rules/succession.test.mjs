@@ -1,0 +1,43 @@
+// Which agent an object may open, and when a former store goes.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import {
+  deletionDueAt,
+  NO_LINEAGE,
+  parseFormerly,
+  storeFor,
+  withOpened,
+} from "../../../../../target/client-package/dist/app/cloudflare/rules/succession.js";
+
+const DAY_MS = 86_400_000;
+
+const opened = (lineage, name, formerly = []) => withOpened(lineage, storeFor(lineage, name, formerly), 5);
+const first = opened(NO_LINEAGE, "shop");
+const second = opened(first, "shop-2", ["shop"]);
+
+test("a changed name needs the present one in `formerly`, and a former name never opens again", () => {
+  for (const formerly of [[], ["shpo"]])
+    assert.throws(() => storeFor(first, "shop-2", formerly), /formerly: \["shop"\]/);
+  for (const formerly of [[], ["shop-2"]]) assert.throws(() => storeFor(second, "shop", formerly), /never opens again/);
+  assert.throws(() => parseFormerly("shop", ["shop"]), { code: "invalid-options" });
+  for (const given of ["shop", ["agent:shop"], [7]])
+    assert.throws(() => parseFormerly("shop-2", given), { code: "invalid-options" });
+});
+
+test("an agent keeps its store, whatever `formerly` says later", () => {
+  assert.deepEqual(storeFor(first, "shop", ["other"]), first.current);
+  assert.deepEqual(storeFor(second, "shop-2", []), second.current);
+  assert.notEqual(second.current.prefix, first.current.prefix);
+});
+
+test("an object of an earlier release gets no successor while its receipts are in the agent's store", () => {
+  assert.throws(() => storeFor(undefined, "shop-2", ["shop"]), /once without `formerly`/);
+  assert.equal(storeFor(undefined, "shop", []).prefix, "");
+});
+
+test("a former store goes after 30 days, or when the successor needs its room", () => {
+  assert.equal(deletionDueAt(first, 9e9), Infinity);
+  assert.equal(deletionDueAt(second, 8e9), 5 + 30 * DAY_MS);
+  assert.equal(deletionDueAt(second, 8.5e9), 0);
+});

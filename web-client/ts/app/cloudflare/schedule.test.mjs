@@ -1,0 +1,64 @@
+// Tests when an `AgentObject` sets its alarm, and when it tries a message again. tests/agents/agent_object.test.mjs runs the whole object.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { CrashLoopGuard } from "../../../../target/client-package/dist/app/cloudflare/crash_loop_guard.js";
+import { Schedule } from "../../../../target/client-package/dist/app/cloudflare/schedule.js";
+
+const DAY_SECONDS = 86_400;
+
+/** Returns a function that lets a new instance of one object do `work`, and returns the seconds until its alarm. */
+function object(t) {
+  t.mock.timers.enable({ apis: ["Date"] });
+  const values = new Map();
+  let alarmMs;
+  const kv = { get: (key) => values.get(key), put: (key, value) => values.set(key, value) };
+  return (work) => {
+    work(new Schedule({ kv, setAlarm: (atMs) => (alarmMs = atMs) }));
+    return (alarmMs - Date.now()) / 1_000;
+  };
+}
+
+const fail = (schedule) => (schedule.opening(), schedule.failed());
+const closeFor = (seconds) => (schedule) => (schedule.opening(), schedule.closed(Date.now() + seconds * 1_000));
+
+test("an agent that always fails is opened ever more rarely, until it has closed well", (t) => {
+  const after = object(t);
+  const delays = Array.from({ length: 16 }, () => after(fail));
+  assert.deepEqual([...delays.slice(0, 3), delays.at(-1)], [10, 20, 40, DAY_SECONDS]);
+  assert.deepEqual([after(closeFor(60)), after(fail)], [60, 10]);
+});
+
+test("a webhook that comes while the agent closes opens it again at once", (t) => {
+  const webhookArrived = (schedule) => (
+    schedule.opening(), schedule.webhookArrived(), schedule.closed(Date.now() + 60_000)
+  );
+  assert.equal(object(t)(webhookArrived), 0);
+});
+
+test("resets delay the next opening only while no work is finished between them", (t) => {
+  const after = object(t);
+  const open = (schedule) => schedule.opening();
+  assert.deepEqual([after(open), after(open), after(open)], [2, 4, 8]);
+  assert.deepEqual([after((schedule) => (open(schedule), schedule.provedStable())), after(open)], [2, 4]);
+});
+
+test("a message in which the object is reset again and again waits ever longer, and the others do not", async (t) => {
+  t.mock.timers.enable({ apis: ["Date"] });
+  const values = new Map();
+  const kv = Object.assign(values, { put: values.set });
+  const run = (id, handle) => new CrashLoopGuard({ kv }).run(id, handle);
+  const resetIn = (id) => void run(id, () => new Promise(() => undefined));
+  const waits = (count) => assert.rejects(run("heavy", assert.fail), new RegExp(`reset in it ${count} times`));
+  for (let count = 0; count < 3; count++) resetIn("heavy");
+  await waits(3);
+  assert.equal(await run("light", () => "reply"), "reply");
+  t.mock.timers.tick(600_000);
+  resetIn("heavy");
+  t.mock.timers.tick(600_000);
+  await waits(4);
+  t.mock.timers.tick(600_000);
+  const failing = run("heavy", () => Promise.reject(new Error("the app has failed")));
+  await assert.rejects(failing, /the app has failed/);
+  assert.equal(values.size, 0);
+});

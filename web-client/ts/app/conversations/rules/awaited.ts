@@ -1,0 +1,53 @@
+/**
+ * Decides for whom a conversation waits. The engine reports a stall only after half a minute, so this also goes by the age of the
+ * uncertified posts. A short visit then learns it too. Does no I/O.
+ */
+import type { PostEvent } from "../../../rules/events.js";
+import type { AgentAddress } from "../../../rules/types.js";
+import type { Member } from "./membership.js";
+import { wordsOf } from "./rows.js";
+
+/** A member that is online certifies a post within this time. */
+const PATIENCE_MS = 5_000;
+
+export interface WaitFacts {
+  readonly own: AgentAddress;
+  readonly members: readonly Member[];
+  /** The uncertified posts, oldest first. */
+  readonly pending: readonly PostEvent[];
+  /** The members that the engine names in a stall or a recovery. */
+  readonly missing: readonly AgentAddress[];
+  readonly now: number;
+}
+
+export interface Wait {
+  readonly awaited: readonly AgentAddress[];
+  /** When time alone changes the result; `Infinity` if it does not. */
+  readonly changesInMs: number;
+}
+
+/** Who must take a post's next step. */
+function nextSteps({ stage, author, signedBy, storedBy }: PostEvent, { own, members }: WaitFacts): AgentAddress[] {
+  if (stage === "sent" && author !== own) return [author];
+  const done = stage === "stored" ? storedBy : signedBy;
+  return members.map(({ agent }) => agent).filter((agent) => !done.includes(agent));
+}
+
+export function waitOf(facts: WaitFacts): Wait {
+  const retired = facts.members.flatMap(({ agent, device }) => (device === "retired" ? [agent] : []));
+  // A post that has not left waits for the network, and one that only a retired author can propose waits for nobody.
+  const published = facts.pending.filter(
+    ({ stage, author }) => stage !== "recorded" && !(stage === "sent" && retired.includes(author)),
+  );
+  // Posts are certified one at a time, so only one of them waits for members.
+  const next = published.find(({ stage }) => stage !== "sent") ?? published[0];
+  const oldest = published.reduce((time, { content }) => Math.min(time, wordsOf(content).at ?? Infinity), Infinity);
+  const dueInMs = oldest + PATIENCE_MS - facts.now;
+  const late = next !== undefined && dueInMs <= 0 ? nextSteps(next, facts) : [];
+  return {
+    awaited: [...new Set([...late, ...facts.missing])].filter(
+      (agent) => agent !== facts.own && !retired.includes(agent),
+    ),
+    changesInMs: dueInMs > 0 ? dueInMs : Infinity,
+  };
+}

@@ -1,0 +1,61 @@
+/**
+ * A conversation's members are fixed devices, while people come and go with theirs. This file decides what that means for one
+ * device: whether it is a member, and whether retirements have ended the conversation. Does no I/O.
+ */
+import type { Party } from "../../../rules/content/statement.js";
+import { ConclaveError } from "../../../rules/errors.js";
+import type { Address, AgentAddress, UserAddress } from "../../../rules/types.js";
+import { agentsIn, isGroup } from "./address.js";
+import type { ConversationMember } from "./types.js";
+
+/** What the stored device lists say about a member. */
+export type Member = Omit<ConversationMember, "isAwaited">;
+
+/** The endpoint that shows the conversation. */
+export interface Viewer {
+  readonly address: AgentAddress;
+  readonly user: UserAddress | undefined;
+}
+
+export const partyOfMember = ({ agent, user }: Member): Party => user ?? agent;
+
+/** Whether a member is the viewer, or another device of its user. */
+export const isOwn = ({ agent, user }: Member, viewer: Viewer): boolean =>
+  agent === viewer.address || (user !== undefined && user === viewer.user);
+
+/**
+ * Whether a device has opened a `group:` that does not name it. The specification then adds the device's name. So a phone that
+ * opens its laptop's link would begin a new, larger group.
+ */
+export const omitsDevice = (written: Address, viewer: Viewer): boolean =>
+  viewer.user !== undefined && isGroup(written) && !agentsIn(written).includes(viewer.address);
+
+/**
+ * `written` is the address as the app gave it.
+ *
+ * @throws {@link ConclaveError} `not-a-member`, or `invalid-address` if all members are the own user's.
+ */
+export function checkMembership(written: Address, members: readonly Member[], viewer: Viewer): void {
+  const sibling = members.find((member) => member.agent !== viewer.address && isOwn(member, viewer));
+  if (sibling === undefined) return;
+  if (omitsDevice(written, viewer))
+    throw new ConclaveError("not-a-member", `this conversation is on your device ${sibling.agent}, not on this one`);
+  if (members.every((member) => isOwn(member, viewer)))
+    throw new ConclaveError("invalid-address", `a conversation needs a member besides the devices of ${viewer.user}`);
+}
+
+/** Whether too few members are left to certify a post. The first post needs all of them, and each later one a quorum. */
+const lacksQuorum = (members: number, retired: number, posts: number): boolean =>
+  retired > (posts === 0 ? 0 : Math.floor((members - 1) / 3));
+
+const describe = ({ agent, user }: Member): string => (user === undefined ? agent : `${agent} of ${user}`);
+
+/** Returns why this agent will never see another post certified, or `undefined`. `posts` is the number of certified posts. */
+export function endingOf(members: readonly Member[], own: AgentAddress, posts: number): ConclaveError | undefined {
+  const retired = members.filter(({ device }) => device === "retired");
+  if (retired.some(({ agent }) => agent === own))
+    return new ConclaveError("device-retired", "this device is retired, and cannot see what the others certify");
+  if (!lacksQuorum(members.length, retired.length, posts)) return undefined;
+  const who = `${retired.map(describe).join(" and ")} ${retired.length > 1 ? "are" : "is"}`;
+  return new ConclaveError("certification-unavailable", `the conversation has ended, because ${who} retired`);
+}

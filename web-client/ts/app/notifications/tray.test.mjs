@@ -1,0 +1,117 @@
+// Tests the notifications of a push against a model of a service worker's scope.
+
+import assert from "node:assert/strict";
+import { beforeEach, test } from "node:test";
+import { Tray } from "../../../../target/client-package/dist/app/notifications/tray.js";
+
+const HOME = "https://app.example/chat/";
+
+/** The notifications by tag, the pages that were opened, and the uncaught errors. */
+let showing, opened, reported;
+
+beforeEach(() => {
+  [showing, opened, reported] = [new Map(), [], []];
+  globalThis.reportError = (error) => reported.push(error.name);
+  globalThis.clients = { matchAll: async () => [], openWindow: async (url) => opened.push(url) };
+  globalThis.registration = {
+    scope: HOME,
+    getNotifications: async () => [...showing.values()],
+    showNotification: async (title, options) =>
+      showing.set(options.tag, { title, ...options, close: () => showing.delete(options.tag) }),
+  };
+});
+
+const push = (navigate) =>
+  Tray.open({ data: { text: () => JSON.stringify({ notification: { title: "News", navigate } }) } });
+const unseen = (posts) => ({ posts: new Map(posts.map((one) => [one, one.address])), others: "none" });
+const post = (hash, text) => ({ hash, address: "agent:alice", content: [{ text }] });
+const careless = ({ content }) => ({ title: content[0].text.trim(), body: "" });
+const titles = () => Array.from(showing.values(), ({ title }) => title);
+
+test("a click opens only a page of the app, whatever address the deployment has pushed", async () => {
+  const foreign = ["https://evil.example/", "https://app.example.org/", "https://app.example@evil.example/", "//a/", 7];
+  for (const navigate of ["https://app.example/inbox", ...foreign]) {
+    await (await push(navigate)).update(unseen([post("a", "hello")]), careless);
+    await Tray.follow(showing.get("conclave a"));
+  }
+  assert.deepEqual(opened, ["https://app.example/inbox", ...foreign.map(() => HOME)]);
+});
+
+/** Gives the browser these windows, and returns the paths of those that get the focus. */
+function withWindows(...windows) {
+  const focused = [];
+  clients.matchAll = async () =>
+    windows.map(({ path, isApp, visibilityState = "hidden" }) => ({
+      url: new URL(path, HOME).href,
+      visibilityState,
+      focus: async () => focused.push(path),
+      postMessage: (_, [port]) => isApp && port.postMessage(true),
+    }));
+  return focused;
+}
+
+test("a click focuses the app at any address, and no other page of its origin", async () => {
+  const blog = { path: "/blog" };
+  const order = { path: "/orders/7", isApp: true };
+  const frozen = { path: "/chat/#top" };
+  for (const [windows, expected] of [
+    [[blog, frozen, order], { focused: ["/orders/7"], opened: [] }],
+    [[blog, frozen], { focused: ["/chat/#top"], opened: [] }],
+    [[blog], { focused: [], opened: [HOME] }],
+  ]) {
+    const focused = withWindows(...windows);
+    await push(HOME);
+    await Tray.follow(showing.get("conclave"));
+    assert.deepEqual({ focused, opened }, expected);
+  }
+});
+
+test("a visible page hides a notification only if it is the app", async () => {
+  withWindows({ path: "/orders/7", isApp: true, visibilityState: "visible" });
+  await push(HOME);
+  assert.deepEqual(titles(), []);
+  withWindows({ path: "/blog", visibilityState: "visible" }, { path: "/orders/7", isApp: true });
+  await push(HOME);
+  assert.deepEqual(titles(), ["News"]);
+});
+
+test("a click on the app's own notification is left to the app, also if its tag begins like ours", async () => {
+  await registration.showNotification("Update", { tag: "conclave-update", data: null });
+  await Tray.follow(showing.get("conclave-update"));
+  assert.deepEqual([titles(), opened], [["Update"], []]);
+});
+
+test("a post that the app cannot word keeps the plain notification, and hides no other post", async () => {
+  await (await push(HOME)).update(unseen([post("a", undefined), post("b", "hello")]), careless);
+  assert.deepEqual([titles(), reported], [["hello"], ["TypeError"]]);
+
+  const tray = await push(HOME);
+  await tray.update(unseen([post("c", undefined)]), careless);
+  await tray.tidy();
+  assert.deepEqual(titles(), ["hello", "News"]);
+});
+
+test("one push does not list the notifications while another shows one, because Chromium would forget that one", async () => {
+  const first = await push(HOME);
+  const second = await push(HOME);
+  const { showNotification, getNotifications } = registration;
+  const begun = Promise.withResolvers();
+  const drawn = Promise.withResolvers();
+  const calls = [];
+  registration.showNotification = async (...given) => {
+    begun.resolve();
+    await drawn.promise;
+    calls.push("shown");
+    return showNotification(...given);
+  };
+  registration.getNotifications = () => {
+    calls.push("listed");
+    return getNotifications();
+  };
+  const adding = first.update(unseen([post("a", "hello")]), careless);
+  await begun.promise;
+  const tidying = second.tidy();
+  drawn.resolve();
+  await Promise.all([adding, tidying]);
+  assert.deepEqual([calls, titles()], [["shown", "listed", "listed"], ["hello"]]);
+});

@@ -1,0 +1,171 @@
+// In which order `serve` works on messages.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { FairScheduler } from "../../../../../target/client-package/dist/app/serve/rules/fair_scheduler.js";
+
+/** A message is named by its sender and a number, such as `ann 1`, and perhaps its conversation: `ann 1 team`. `ann:a` is a device. */
+class Driver {
+  now = 0;
+  /** The running steps, by the name of their message. */
+  running = new Map();
+  #sequence = 0;
+
+  constructor(concurrency = 1) {
+    this.scheduler = new FairScheduler(concurrency, 1_000);
+  }
+
+  add(rank, ...names) {
+    for (const name of names) {
+      const [sender, , conversation = sender] = name.split(" ");
+      this.scheduler.add({ name, sender, conversation, sequence: this.#sequence++ }, rank);
+    }
+    return this;
+  }
+
+  /** Starts what can start. Checks and finishes end at once, except those of the messages in `slow`. Returns who is being handled. */
+  settle(slow = /^$/) {
+    for (let turn; (turn = this.scheduler.start(this.now)); ) {
+      if (turn.step === "handle" || slow.test(turn.job.name)) this.running.set(turn.job.name, turn);
+      else if (turn.step === "check") this.scheduler.advance(turn.job, "handle", /^\w+(?=:)/.exec(turn.job.name)?.[0]);
+      else this.scheduler.done(turn.job);
+    }
+    return [...this.running].flatMap(([name, { step }]) => (step === "handle" ? [name] : []));
+  }
+
+  /** Ends a running step with a method of `FairScheduler`. */
+  end(name, method, argument) {
+    const { job } = this.running.get(name);
+    this.running.delete(name);
+    return this.scheduler[method](job, argument);
+  }
+
+  /** Handles one message at a time, and returns their order. */
+  order(slow) {
+    const names = [];
+    for (let name; ([name] = this.settle(slow)), name; names.push(name)) this.end(name, "advance", "finish");
+    return names;
+  }
+}
+
+test("a flooding sender delays another by one handler, in however many conversations it writes", () => {
+  const driver = new Driver().add("known", "eve 1", "eve 2", "eve 3 a", "eve 4 b", "ann 1", "ann 2");
+  assert.deepEqual(driver.order(), ["eve 1", "ann 1", "eve 3 a", "ann 2", "eve 4 b", "eve 2"]);
+});
+
+test("the ranks take turns, preferred and known senders first, so neither a crowd nor a known sender starves the others", () => {
+  const driver = new Driver().add("stranger", "s1 1", "s2 1", "s3 1").add("known", "ann 1", "ann 2", "ann 3");
+  assert.deepEqual(driver.add("preferred", "boss 1").order(), [
+    "boss 1",
+    "ann 1",
+    "s1 1",
+    "ann 2",
+    "s2 1",
+    "ann 3",
+    "s3 1",
+  ]);
+});
+
+test("senders who keep coming back do not overtake one who waits", () => {
+  const driver = new Driver().add("known", "ann 1", "eve 1", "ann 2");
+  driver.end(driver.settle()[0], "advance", "finish");
+  driver.end(driver.settle()[0], "advance", "finish");
+  assert.deepEqual(driver.add("known", "mal 1").order(), ["ann 2", "mal 1"]);
+});
+
+test("one sender and one conversation each take only one slot, and a conversation keeps its order", () => {
+  const driver = new Driver(4).add("known", "ann 1 team", "ann 2 team", "bob 1 team", "ann 3", "cem 1");
+  assert.deepEqual(driver.settle(), ["ann 1 team", "cem 1"]);
+  const inTeam = driver.order().filter((name) => name.endsWith("team"));
+  assert.deepEqual(inTeam, ["ann 1 team", "ann 2 team", "bob 1 team"]);
+});
+
+test("strangers' lookups are limited, and no known sender waits for them", () => {
+  const driver = new Driver().add("stranger", ...Array.from({ length: 9 }, (_, at) => `s${at} 1`));
+  assert.deepEqual([driver.settle(/^s/), driver.running.size], [[], 4]);
+  assert.deepEqual(driver.add("known", "ann 1", "ann 2").order(/^s/), ["ann 1", "ann 2"]);
+});
+
+test("a failing message holds up only its sender's later ones there, and comes again with exponential backoff", () => {
+  const driver = new Driver().add("known", "eve 1 team", "eve 2 team", "ann 1 team", "eve 3");
+  const waits = [driver.end(driver.settle()[0], "fail", driver.now)];
+  assert.deepEqual(driver.order(), ["ann 1 team", "eve 3"]);
+  assert.equal(driver.scheduler.isBusy, false);
+  while (waits.length < 2_000) {
+    driver.now = driver.scheduler.dueAt - 1;
+    assert.deepEqual(driver.settle(), []);
+    driver.now += 1;
+    waits.push(driver.end(driver.settle()[0], "fail", driver.now));
+  }
+  assert.deepEqual([...waits.slice(0, 3), waits.at(-1)], [1_000, 2_000, 4_000, 300_000]);
+  driver.now = driver.scheduler.dueAt;
+  driver.end(driver.settle()[0], "advance", "finish");
+  assert.deepEqual([driver.settle(), driver.end("eve 2 team", "fail", driver.now)], [["eve 2 team"], 1_000]);
+});
+
+test("a failed handler is checked again, and a failed reply does not run the handler again", () => {
+  const driver = new Driver().add("known", "ann 1");
+  const stepAfterFailure = () => {
+    driver.now += driver.end("ann 1", "fail", driver.now);
+    driver.settle(/ann/);
+    return driver.running.get("ann 1").step;
+  };
+  driver.settle();
+  assert.equal(stepAfterFailure(), "check");
+  driver.end("ann 1", "advance", "finish");
+  driver.settle(/ann/);
+  assert.equal(stepAfterFailure(), "finish");
+});
+
+test("a release ends the wait of a held message, and not that of a failed one", () => {
+  const driver = new Driver().add("known", "ann 1", "bob 1");
+  driver.settle(/./);
+  driver.end("ann 1", "hold", 0);
+  driver.end("bob 1", "fail", 0);
+  driver.scheduler.release();
+  assert.deepEqual(driver.order(), ["ann 1"]);
+});
+
+test("a message that waits for a device is tried once a day in the end, and at once after a release", () => {
+  const driver = new Driver().add("known", "ann 1");
+  for (let count = 0; count < 20; count++) {
+    driver.now = count === 0 ? 0 : driver.scheduler.dueAt;
+    driver.settle(/./);
+    driver.end("ann 1", "holdForDevice", driver.now);
+  }
+  assert.equal(driver.scheduler.dueAt - driver.now, 86_400_000);
+  driver.scheduler.release();
+  assert.deepEqual(driver.order(), ["ann 1"]);
+});
+
+test("a message that is read twice is handled once", () => {
+  const driver = new Driver().add("known", "ann 1");
+  driver.scheduler.add({ name: "again", sender: "ann", conversation: "ann", sequence: 0 }, "known");
+  assert.deepEqual([driver.order(), driver.scheduler.isBusy, driver.scheduler.dueAt], [["ann 1"], false, Infinity]);
+});
+
+test("a user with many devices delays another by one handler", () => {
+  const driver = new Driver().add("known", "eve:a 1", "eve:b 1", "eve:c 1", "eve:a 2", "ann:a 1", "ann:a 2");
+  assert.deepEqual(driver.order(), ["eve:a 1", "ann:a 1", "eve:b 1", "ann:a 2", "eve:c 1", "eve:a 2"]);
+  assert.equal(driver.scheduler.isBusy, false);
+});
+
+test("a step does not look at the other conversations that wait", () => {
+  const scheduler = new FairScheduler(1, 1_000);
+  let looks = 0;
+  for (let at = 0; at < 1_000; at++) {
+    const job = { sender: `${at}`, conversation: `${at}` };
+    scheduler.add(Object.defineProperty(job, "sequence", { get: () => ((looks += 1), at) }), "known");
+  }
+  looks = 0;
+  scheduler.done(scheduler.start(0).job);
+  assert.ok(looks < 10, `${looks} looks`);
+});
+
+test("the devices of one user take one slot for checks, so slow checks of theirs delay nobody else", () => {
+  const driver = new Driver();
+  for (const [sequence, sender] of ["ann:a", "ann:b", "ann:c", "ann:d"].entries())
+    driver.scheduler.add({ name: sender, sender, conversation: sender, sequence: 100 + sequence }, "known", "ann");
+  assert.deepEqual(driver.add("known", "ben 1").settle(/^ann/), ["ben 1"]);
+  assert.deepEqual([...driver.running.keys()], ["ann:a", "ben 1"]);
+});

@@ -1,0 +1,61 @@
+// Tests reading a history page by page from a fake store.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { describe, test } from "node:test";
+import { fileURLToPath } from "node:url";
+
+const root = fileURLToPath(new URL("../../../../", import.meta.url));
+const { exportHistory, History, Snapshots } = await import(
+  `${root}target/client-package/dist/endpoint/history/history.js`
+);
+const { ConclaveError } = await import(`${root}target/client-package/dist/rules/errors.js`);
+
+const file = fs.readFileSync(`${root}crates/conversation/tests/export/history.jsonl`, "utf8");
+const [descriptor, ...items] = file.trimEnd().split("\n");
+/** Returns the position after the first `at` items of the file. */
+const place = (at) => {
+  const before = items.slice(0, at).map((item) => JSON.parse(item).kind);
+  return [
+    before.filter((kind) => kind === "certified_record").length,
+    before.filter((kind) => kind !== "certified_record").length,
+  ];
+};
+const end = place(items.length);
+
+/** A fake client whose successive pages have `sizes` items. */
+const clientOf = (...sizes) => {
+  let at = 0;
+  return {
+    call: async () => {
+      const from = at;
+      at += sizes.shift();
+      const head = { end, head: null, from: place(from), next: place(at) };
+      return [JSON.stringify(head), descriptor, ...items.slice(from, at)].join("\n");
+    },
+  };
+};
+const read = (client) => new History(client, new Snapshots(), "agent:bob", {});
+
+describe("pages of a history", () => {
+  test("an export has everything, however many items a page has", async () => {
+    for (const sizes of [[items.length], [1, items.length - 1], items.map(() => 1)]) {
+      assert.equal(await (await exportHistory(clientOf(...sizes), "agent:bob", undefined)).text(), file);
+      assert.equal((await read(clientOf(...sizes))).entries.length, end[0]);
+    }
+  });
+
+  test("a page that is empty before the end fails the reading: what is missing is not passed over in silence", async () => {
+    for (const sizes of [[0], [1, 0]]) {
+      for (const reading of [
+        () => exportHistory(clientOf(...sizes), "agent:bob", undefined),
+        () => read(clientOf(...sizes)),
+      ]) {
+        await assert.rejects(
+          async () => await reading(),
+          (error) => error instanceof ConclaveError && error.code === "corrupt",
+        );
+      }
+    }
+  });
+});

@@ -1,0 +1,14 @@
+// Which clock dates a post.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { deploymentClock } from "../../../../target/client-package/dist/endpoint/posts/clock.js";
+import { Log } from "../../../../target/client-package/dist/rules/log/log.js";
+
+test("a post's time follows the deployment's clock once the endpoint is online", async () => {
+  let watcher;
+  const now = deploymentClock({ log: new Log({}), watch: (given) => (watcher = given), call: async () => -1e9 });
+  watcher([{ kind: "connection", state: "online" }]);
+  await Promise.resolve();
+  assert.ok(now() <= Date.now() - 1e9);
+});

@@ -1,0 +1,78 @@
+// The decisions of one tab in the election of a store's owner, for orders of messages that real tabs produce only by chance.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { fileURLToPath } from "node:url";
+
+const dist = fileURLToPath(new URL("../../../../target/client-package/dist/", import.meta.url));
+const { Election } = await import(`${dist}endpoint/tabs/election.js`);
+
+const agent = { name: "ann" };
+const HELLO = { kind: "hello", tab: "other" };
+const ownership = {};
+
+const kinds = (steps) => steps.map(({ kind }) => kind);
+const owner = (epoch, state) => ({ kind: "owner", epoch, state });
+const welcome = (epoch) => ({ kind: "welcome", epoch, agent: JSON.stringify(agent) });
+
+function attachedTo(epoch) {
+  const election = new Election({ agent, isShared: true });
+  assert.deepEqual(kinds(election.onOwnerMessage(welcome(epoch))), ["stop-timer", "connect"]);
+  return election;
+}
+
+function serving(epoch, isShared = true) {
+  const election = new Election({ agent, isShared });
+  election.lockAcquired(epoch);
+  election.endpointOpened(ownership);
+  return election;
+}
+
+test("a tab leaves its owner when that one leaves or another has the lock, and not for a former owner's goodbye", () => {
+  for (const [message, steps, epoch] of [
+    [owner("present", "open"), ["stop-timer"], "present"],
+    [owner("former", "leaving"), ["stop-timer"], "present"],
+    [owner("present", "leaving"), ["stop-timer", "disconnect"], undefined],
+    [owner("next", "opening"), ["stop-timer", "disconnect"], undefined],
+    [owner("next", "open"), ["stop-timer", "disconnect", "send-hello"], undefined],
+  ]) {
+    const election = attachedTo("present");
+    assert.deepEqual([kinds(election.onStoreMessage(message)), election.attachedEpoch], [steps, epoch]);
+  }
+});
+
+test("a tab takes answers only from its present owner", () => {
+  const election = attachedTo("present");
+  const answer = (epoch) => kinds(election.onOwnerMessage({ kind: "response", epoch, number: 1, result: null }));
+  assert.deepEqual([answer("present"), answer("former")], [["receive"], []]);
+});
+
+test("an owner accepts tabs only while it serves, and is silent once it has released the lock", () => {
+  const election = serving("own");
+  assert.deepEqual(election.onStoreMessage(HELLO), [{ kind: "accept", tab: "other", ownership }]);
+  election.stoppedServing();
+  assert.deepEqual(election.onStoreMessage(HELLO), [{ kind: "broadcast", message: owner("own", "opening") }]);
+  election.lockReleased();
+  assert.deepEqual([election.onStoreMessage(HELLO), election.announce("leaving")], [[], []]);
+});
+
+test("an owner ignores a late welcome from the owner before it", () => {
+  const election = serving("own");
+  assert.deepEqual(election.onOwnerMessage(welcome("former")), []);
+  assert.equal(election.ownership, ownership);
+});
+
+test("every tab gives way to a newer release, except an owner that does not share", () => {
+  const steps = [attachedTo("present"), serving("own"), serving("own", false)].map((tab) =>
+    kinds(tab.onStoreMessage("newer")),
+  );
+  assert.deepEqual(steps, [["end"], ["resign"], []]);
+});
+
+test("a tab ends once, stays silent if it still gets the lock, and keeps its endpoint for closing", () => {
+  const election = serving("own");
+  assert.deepEqual([election.end(), election.end()], [true, false]);
+  election.lockAcquired("late");
+  assert.deepEqual([election.announce("opening"), election.onStoreMessage(HELLO)], [[], []]);
+  assert.equal(election.ownership, ownership);
+});

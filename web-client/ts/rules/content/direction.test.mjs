@@ -1,0 +1,77 @@
+// Which direction marks are harmless. An implementation of Unicode's bidirectional algorithm (UAX 9) says what a screen shows.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import bidiFactory from "bidi-js";
+import * as ours from "../../../../target/client-package/dist/rules/content/bidi.js";
+import { disguisesIn } from "../../../../target/client-package/dist/rules/content/disguised_text.js";
+import { markHidden } from "../../../../target/client-package/dist/rules/content/hidden.js";
+import { ATTACKS, HONEST, randomTexts } from "../../../../tests/support/directed_texts.mjs";
+
+const bidi = bidiFactory();
+const warningsOf = (text, files = []) => disguisesIn([text, files], files).join(" ");
+const visible = (text) => text.replace(/\p{Cf}/gu, "");
+
+/** The visible characters, from left to right. */
+const drawn = (text, direction) => visible(bidi.getReorderedString(text, bidi.getEmbeddingLevels(text, direction)));
+
+/** Random texts whose marks pass. Each `a`, `1` and alef becomes another letter or digit, so that any swap shows. */
+function passing(pieces, start = "") {
+  const distinct = (sign, at) => String.fromCharCode(sign.charCodeAt(0) + (at % 9));
+  const texts = randomTexts(pieces, 20_000)
+    .map((text) => (start + text).replace(/[a1\u05d0]/g, distinct))
+    .filter((text) => visible(text) !== text && markHidden(text) === text);
+  assert.ok(texts.length > 500, `${texts.length} texts`);
+  return texts;
+}
+
+test("honest right-to-left text is neither marked nor warned of", () => {
+  assert.deepEqual(HONEST.filter((text) => markHidden(text) !== text || warningsOf(text) !== "").map(escape), []);
+  assert.equal(warningsOf("", [{ name: "پیش\u200cفاکتور.pdf" }]), "");
+});
+
+test("marks that reorder a text are warned of, and none of them is left in it", () => {
+  for (const text of ATTACKS) {
+    assert.match(warningsOf(text), /hidden-text/, markHidden(text));
+    assert.doesNotMatch(markHidden(text), /\p{Cf}/u);
+  }
+});
+
+const PIECES = [..."aa111   .,-$<<>«{]}", "{1}", "[a}"];
+
+test("marks that pass keep the order of the letters, and of the digits, in a Latin sentence", () => {
+  // A unit may stand on either side of its number.
+  const order = (text) => text.replace(/[^a-z]/g, "") + text.replace(/\D/g, "");
+  for (const text of passing(PIECES, "a ")) assert.equal(order(drawn(text)), order(text), escape(text));
+});
+
+const MIXED = [...PIECES, " \u05d0\u05d0 ", " \u0628\u062a "];
+
+test("our layout is that of the reference", () => {
+  for (const text of randomTexts([...MIXED, ..."()()\u0661", " \u202a1 2\u202c "], 5_000)) {
+    const line = !/ \u2069/.test(text) && ours.parseLine(text);
+    for (const [base, direction] of line ? Object.entries({ L: "ltr", R: "rtl" }) : []) {
+      const order = bidi.getReorderedIndices(text, bidi.getEmbeddingLevels(text, direction)).map((at) => text[at]);
+      const found = ours.drawn(line, base).map((character) => character.text);
+      assert.equal(visible(found.join("")), visible(order.join("")), escape(text));
+    }
+  }
+});
+
+test("marks that pass show no amount that the text does not have without them, and keep each Latin word whole", () => {
+  const amountsOf = (text) => text.match(/-?\d+(?:[.,]\d+)*/g) ?? [];
+  for (const text of ["a ", "\u05d0 "].flatMap((start) => passing(MIXED, start))) {
+    const honest = [visible(text), drawn(visible(text))].flatMap(amountsOf);
+    for (const amount of amountsOf(drawn(text))) assert.ok(honest.includes(amount), escape(text));
+    for (const word of visible(text).match(/[a-z]+/g) ?? []) assert.ok(drawn(text).includes(word), escape(text));
+  }
+});
+
+test("a tower of accents is warned of, and so is a key that looks like another", () => {
+  for (const accent of "\u0301\u05c4\u0610\u06d6\u0e49") assert.match(warningsOf(`a${accent.repeat(9)}`), /hidden/);
+  for (const key of "\u037e\u01f3\u2f00\u{1fbf1}") assert.match(warningsOf({ [key]: 1 }), /look-alike/);
+});
+
+test("Hebrew signs that look like quotes do not make a line right-to-left", () => {
+  assert.match(warningsOf("\u05f3\u05f3 100 500 to Ann"), /swapped-numbers/);
+});

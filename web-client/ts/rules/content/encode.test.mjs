@@ -1,0 +1,92 @@
+// `send` signs exactly the content it was given, or refuses it and names the place.
+
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import vm from "node:vm";
+import { reactive } from "@vue/reactivity";
+import { encodeContent } from "../../../../target/client-package/dist/rules/content/encode.js";
+
+const data = (value) => [{ type: "data", value }];
+const refuses = (content, message) =>
+  assert.throws(
+    () => encodeContent(content),
+    (error) => {
+      assert.deepEqual([error.name, error.code, error.retryable], ["ConclaveError", "content-invalid", false]);
+      assert.ok(error.message.includes(message), error.message);
+      return true;
+    },
+  );
+
+describe("the content of a post", () => {
+  const cycle = {};
+  cycle.self = cycle;
+  for (const [name, value, message] of [
+    ["a Map", new Map([["a", 1]]), " is not JSON: an instance of Map"],
+    ["a reactive Set", reactive({ tags: new Set([1]) }), ".tags is not JSON: an instance of Set"],
+    ["a promise", Promise.resolve(1), " is not JSON: a promise"],
+    ["bytes", [new Uint8Array(2)], "[0] is not JSON: an instance of Uint8Array"],
+    ["a Date", { "sent at": new Date(0) }, '["sent at"] is not JSON: an instance of Date'],
+    ["an instance of a class", new (class Point {})(), " is not JSON: an instance of Point"],
+    ["`__proto__` in a literal", { __proto__: { a: 1 } }, " is not JSON: an object with its own prototype"],
+    ["`__proto__` as an own key", JSON.parse('{"__proto__":1}'), ".__proto__ is not allowed"],
+    ["`toJSON`", { toJSON: () => 1 }, ".toJSON is not JSON: function"],
+    ["a symbol key", { [Symbol()]: 1 }, " has a symbol"],
+    ["a hole", new Array(2 ** 31), "[0] is not JSON: undefined"],
+    ["a named property of an array", "a".match(/a/), ".index is a named property"],
+    ["a bigint", 1n, " is not JSON: bigint"],
+    ["a rounded id", JSON.parse('{"order":1917043659912705296}'), ".order is a whole number beyond"],
+    ["the first number that may be rounded", [-(2 ** 53)], "[0] is a whole number beyond"],
+    ["Infinity", Infinity, " is not JSON: Infinity"],
+    ["half a character in a key", { "\ud800": 1 }, '["\\ud800"] is not well-formed'],
+    ["a cycle", cycle, ".self contains itself"],
+    [
+      "a getter that throws",
+      {
+        get a() {
+          throw new Error("no");
+        },
+      },
+      ".a can not be read",
+    ],
+  ]) {
+    test(`is refused with the place of ${name}`, () => refuses(data(value), `content[0].value${message}`));
+  }
+
+  test("must be an array of objects", () => {
+    refuses(Promise.resolve("hi"), "content is not JSON: a promise");
+    refuses({ type: "text", text: "hi" }, "content must be");
+    refuses([["text", "hi"]], "content[0] must be");
+  });
+
+  test("is refused after bounded work when it is huge or deep", () => {
+    refuses(
+      data(
+        Array(60)
+          .fill()
+          .reduce((inner) => [inner, inner], 0),
+      ),
+      "larger than",
+    );
+    refuses(
+      data(
+        Array(100_000)
+          .fill()
+          .reduce((inner) => [inner], 0),
+      ),
+      "too deeply",
+    );
+  });
+
+  test("may be reactive, come from another realm, lack a prototype or use an object twice", () => {
+    const shared = { a: [1, null, "é😀", true] };
+    for (const value of [
+      reactive(shared),
+      vm.runInNewContext("({ a: [{}] })"),
+      { __proto__: null, a: 1 },
+      [shared, shared],
+      [Number.MAX_SAFE_INTEGER, 6.02e23],
+    ]) {
+      assert.equal(encodeContent(data(value)), JSON.stringify(data(value)));
+    }
+  });
+});

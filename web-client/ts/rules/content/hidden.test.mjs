@@ -1,0 +1,49 @@
+// Which characters are marked, because a reader would not see them.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { markedJson, markHidden } from "../../../../target/client-package/dist/index.js";
+
+test("every kind of invisible character is marked, also inside emoji and beside joiners", () => {
+  const invisible = [
+    0, 0x1b, 0x0d, 0x85, 0xad, 0x34f, 0x61c, 0x115f, 0x180e, 0x200b, 0x200d, 0x202e, 0x2028, 0x2062, 0x2800, 0x3164,
+    0xe000, 0xfe0f, 0xfeff, 0xfff9, 0xffff, 0x13441, 0x16fe4, 0x1d173, 0xe0041, 0xe0100,
+  ];
+  for (const code of invisible)
+    assert.equal(
+      markHidden(`a${String.fromCodePoint(code)}b`),
+      `a⟨U+${code.toString(16).toUpperCase().padStart(4, "0")}⟩b`,
+    );
+  for (const carrier of [
+    "😀\ufe0f\ufe0f",
+    "😀\u{e0100}",
+    "1\ufe0f",
+    "🏴\u{e0070}\u{e0061}\u{e007f}",
+    "ب\u200c\u200d",
+    `a${"\u0363".repeat(9)}`,
+    `yes${"\n".repeat(12)}no`,
+    `yes${" ".repeat(160)}no`,
+    "a\u200a\u2009b",
+  ]) {
+    const marked = markHidden(carrier);
+    assert.match(marked, /⟨U\+/, JSON.stringify(carrier));
+    assert.equal(markHidden(marked), marked);
+  }
+  assert.equal(markedJson({ "a\u001b": ['"\u{e0041}'] }), '{"a⟨U+001B⟩":["\\"⟨U+E0041⟩"]}');
+});
+
+test("ordinary writing is left alone", () => {
+  const scotland = "🏴\u{e0067}\u{e0062}\u{e0073}\u{e0063}\u{e0074}\u{e007f}";
+  for (const ordinary of [
+    "a\r\n\r\n\tb",
+    "❤️ 1️⃣ 👩🏽‍💻 👨‍👩‍👧 🏳️‍🌈 ❤️‍🔥 🇫🇷",
+    scotland,
+    "می\u200cخواهم",
+    "क्\u200dष",
+    "ไป\u200bไหน",
+    "4\u202f800\u00a0€",
+    "日本語　です",
+    "Việt",
+  ])
+    assert.equal(markHidden(ordinary), ordinary);
+});

@@ -1,0 +1,59 @@
+// How a store's list of a user's devices follows the Registry's answers.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { devicesOf, withAccepted, withAnswer } from "../../../../target/client-package/dist/rules/users/device_list.js";
+
+const listed = (name, state = "active") => ({ agent: `agent:${name}`, state, registeredAt: name.charCodeAt(0) });
+/** Takes answers in order, one each millisecond. */
+const after = (...answers) => answers.reduce((list, answer, at) => withAnswer(list, answer, at, at), undefined);
+const shown = (list, asks = true) =>
+  devicesOf(list, "user:dana", asks).map(({ agent, state, isNew, isAccepted }) =>
+    [agent.slice(6), state, isNew && "new", !isAccepted && "held"].filter(Boolean).join(" "),
+  );
+
+test("the first devices that a store sees are trusted, and later ones wait until they are accepted", () => {
+  const list = after([], [listed("b"), listed("a")], [listed("c"), listed("a", "idle"), listed("b")]);
+  assert.deepEqual(shown(list), ["a idle", "b active", "c active new held"]);
+  assert.deepEqual(shown(list, false), ["a idle", "b active", "c active new"]);
+  const accepted = withAnswer(withAccepted(list, "agent:c"), [listed("c")], 9, 9);
+  assert.deepEqual(shown(accepted), ["c active new"]);
+});
+
+test("neither an empty answer nor an earlier date lets a device pass as one of the first", () => {
+  assert.deepEqual(shown(after([listed("b")], [], [listed("a")])), ["a active new held"]);
+});
+
+test("a retired device stays retired, whatever the Registry says later", () => {
+  assert.deepEqual(shown(after([listed("a", "retired")], [listed("a")])), ["a retired"]);
+});
+
+test("a retired device stays retired while the Registry does not list it, and when it is listed again", () => {
+  const answers = [[listed("a", "retired"), listed("b")], []];
+  assert.deepEqual(shown(after(...answers)), ["a retired"]);
+  assert.deepEqual(shown(after(...answers, [listed("a"), listed("c")]), false), ["a retired", "c active new"]);
+});
+
+test("a list keeps the devices that were retired last, and always fits into a stored value", () => {
+  const time = 1_800_000_000_000;
+  const agent = (number) => `agent:u-${String(number).padStart(26, "0")}`;
+  const retired = (n) => ({
+    agent: agent(n),
+    state: "retired",
+    registeredAt: time,
+    openedAt: time,
+    retiredAt: time + n,
+  });
+  const answers = Array.from({ length: 9 }, (_, at) => Array.from({ length: 201 }, (_, n) => retired(201 * at + n)));
+  const list = after(...answers);
+  assert.deepEqual([list.devices.length, list.devices[0].agent], [601, agent(9 * 201 - 601)]);
+  assert.ok(JSON.stringify(list).length < 131_072);
+});
+
+test("a slow answer adds what it knows and removes nothing, unless the clock was set back", () => {
+  const later = withAnswer(undefined, [listed("a"), listed("b"), listed("c")], 5, 5);
+  const slow = [listed("a", "idle"), listed("b", "retired")];
+  assert.deepEqual(shown(withAnswer(later, slow, 4, 6)), ["a active", "b retired", "c active"]);
+  assert.equal(withAnswer(later, slow, 4, 6).askedAt, 5);
+  assert.deepEqual(shown(withAnswer(later, slow, 1, 2)), ["a idle", "b retired"]);
+});

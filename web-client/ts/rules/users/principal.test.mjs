@@ -1,0 +1,22 @@
+// Which cards are a user's.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { isDevice, isDeviceOf, principalOf } from "../../../../target/client-package/dist/rules/users/principal.js";
+
+// The values of `crates/crypto/src/user.rs`.
+const DANA = {
+  agent: "agent:u-aaaqeayeaudaocajbifqydiob4",
+  agentId: "agt_AAECAwQFBgcICQoLDA0ODw",
+  principalId: "prn_58p8gPaewCMX9EPeBVWvqA",
+  issuedAt: "2026-10-01T00:00:00Z",
+};
+const OTHER = { ...DANA, agent: "agent:u-77777777777777777777777774", agentId: "agt______________________w" };
+
+test("a principal counts only in a card whose name is made from its own agent id", async () => {
+  assert.equal(await principalOf("dana@example.org"), DANA.principalId);
+  assert.ok(isDevice(OTHER) && (await isDeviceOf(DANA, "dana@example.org")));
+  assert.equal(await isDeviceOf(DANA, "Dana@example.org"), false);
+  for (const agent of ["agent:dana", OTHER.agent])
+    assert.equal(await isDeviceOf({ ...DANA, agent }, "dana@example.org"), false);
+});

@@ -1,0 +1,23 @@
+// Tests what a slow reader of `Broadcast`, and so of `Endpoint.events`, gets.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Broadcast } from "../../../../target/client-package/dist/rules/util/broadcast.js";
+
+const numbers = (from, to) => Array.from({ length: to - from }, (_, at) => from + at);
+
+function readAfter(count) {
+  const broadcast = new Broadcast("gap");
+  const reader = broadcast.subscribe([], undefined);
+  for (const number of numbers(0, count)) broadcast.publish(number);
+  broadcast.end();
+  return Array.fromAsync(reader);
+}
+
+test("a reader that is 1,024 values behind gets them all", async () => {
+  assert.deepEqual(await readAfter(1024), numbers(0, 1024));
+});
+
+test("a reader that is further behind is told of the gap once, and then gets the newest values", async () => {
+  assert.deepEqual(await readAfter(1025), ["gap", ...numbers(2, 1025)]);
+  assert.deepEqual(await readAfter(5000), ["gap", ...numbers(3977, 5000)]);
+});

@@ -1,0 +1,19 @@
+// What one party repeats must not queue up in front of the others.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { KeyedQueue } from "../../../../target/client-package/dist/rules/util/keyed_queue.js";
+
+test("all who join a job while it runs share one more run", async () => {
+  const queues = new KeyedQueue();
+  const begun = Promise.withResolvers();
+  const mayEnd = Promise.withResolvers();
+  let runs = 0;
+  const job = () => ((runs += 1), begun.resolve(), mayEnd.promise);
+  const first = queues.join("ann", job);
+  await begun.promise;
+  const later = Array.from({ length: 100 }, () => queues.join("ann", job));
+  mayEnd.resolve();
+  await Promise.all([first, ...later]);
+  assert.equal(runs, 2);
+});

@@ -1,0 +1,14 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { RestartLimit } from "../../../../target/client-package/dist/rules/util/restart_limit.js";
+
+test("restarts end after five failures, however slow the starts are, and begin again after a stable minute", () => {
+  const limit = new RestartLimit();
+  const delays = [1, 2, 3, 4, 5, 6].map((hour) => {
+    limit.started(hour * 3_600_000);
+    return limit.failed(hour * 3_600_000 + 59_999);
+  });
+  assert.deepEqual(delays, [100, 200, 400, 800, 1_600, undefined]);
+  assert.equal(limit.failed(6 * 3_600_000 + 60_000), 100);
+  assert.equal(limit.failed(7 * 3_600_000), 200, "nothing has started meanwhile");
+});

@@ -1,0 +1,16 @@
+/**
+ * `Endpoint.forget` must delete what views have stored for a conversation, and cannot import them. So the keys of those two values are
+ * here.
+ */
+import type { Address } from "./types.js";
+
+/** The hashes of the posts that were read before they were certified. */
+export const SEEN = "conversations/seen/";
+/** The conversation's position in the list: a `Latest`. */
+export const LATEST = "conversations/latest/";
+
+/** The address of a large group is longer than a key may be. Two groups that share a key share both values, which can only misplace them in the list. */
+const shortened = (address: Address): string => address.slice(0, 1_000);
+
+export const seenKey = (address: Address): string => SEEN + shortened(address);
+export const latestKey = (address: Address): string => LATEST + shortened(address);
