@@ -61,8 +61,10 @@ describe("an app with only the client", { timeout: 16 * SOON_MS }, () => {
   });
 
   test("erase-user leaves no row with the user's id, device or words, and keeps those of others", async (t) => {
-    const device = await talk(t, "erin@example.org", "agent:desk", "my diagnosis");
-    await talk(t, "finn", "agent:desk", "my order");
+    const [device] = await Promise.all([
+      talk(t, "erin@example.org", "agent:desk", "my diagnosis"),
+      talk(t, "finn", "agent:desk", "my order"),
+    ]);
     const texts = ["erin@example.org", device, "diagnosis", "my order"];
 
     const refused = await runOperator(objects.url, ["erase-user", "erin@example.org", "--receipts", "--yes"]);
