@@ -11,6 +11,7 @@ import {
   withdrawApproval,
 } from "../../target/approvals-package/dist/index.js";
 import { acceptDevice, listDevices, retireDevice } from "../../target/client-package/dist/app.js";
+import { APPROVAL_LIMITS } from "../../target/approvals-package/dist/delivery/rules/limits.js";
 import { approvalPartsOf, buildApprovalParts } from "../../target/approvals-package/dist/parts.js";
 import { leave, ORDER, parties, requestOn } from "../support/approval_parties.mjs";
 import { texts } from "../support/machine.mjs";
@@ -128,7 +129,8 @@ test("a device that is away gets the replies that fit into its window, and then 
   const asker = await program(t, "thankful");
   const away = await program(t, "away");
   await leave(away);
-  asker.limits = { ...asker.limits, unfinishedPosts: 8, messagesPerDevice: 2 };
+  asker.limits = { ...asker.limits, unfinishedPosts: 8 };
+  buildApprovalParts(asker, { limits: { ...APPROVAL_LIMITS, messagesPerDevice: 2 } }).start();
   for (const text of "12345678") await reply(asker, away, text);
   const returned = await program(t, "away");
   await until("the last reply", async () => (await texts(returned, asker.address)).includes("8"));

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { APPROVAL_LIMITS } from "../../target/approvals-package/dist/delivery/rules/limits.js";
 import { LIMITS } from "../../target/client-package/dist/rules/limits.js";
 import { SMALL_LIMITS } from "../support/year/limits.mjs";
 import { MISTAKES, sourceWith } from "../support/year/mistakes.mjs";
@@ -14,8 +15,9 @@ test("an app keeps its promises through a few simulated years, in which requests
   assert.deepEqual(Object.keys(outcomes).sort(), ["approved", "expired", "rejected", "withdrawn"]);
 });
 
-test("the year shrinks every limit of an endpoint", () => {
-  for (const [name, limit] of Object.entries(LIMITS)) assert.ok(SMALL_LIMITS[name] < limit, name);
+test("the year shrinks every limit of an endpoint and of its approvals", () => {
+  for (const [name, limit] of Object.entries({ ...LIMITS, ...APPROVAL_LIMITS }))
+    assert.ok(SMALL_LIMITS[name] < limit, name);
 });
 
 // Only the nightly run searches for them, so without this test a commit could remove one unnoticed.

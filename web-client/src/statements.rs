@@ -1,5 +1,5 @@
 //! Signs the statements of approvals, and verifies the signatures in them. `docs/receipt-format.md` has the format, and
-//! `ts/rules/approvals/` has the rules.
+//! `apps/approvals/src/statements/rules/` has the rules.
 
 use conclave_crypto::{AgentKey, PublicKey, Signature, base64url};
 use wasm_bindgen::prelude::*;

@@ -14,22 +14,22 @@ export type { EndpointInternals, ExtendedEndpoint, IndexedValues } from "./endpo
 export type { AppRoutes } from "./endpoint/app_routes.js";
 export type { Signatures } from "./endpoint/signatures.js";
 export { closingOf } from "./endpoint/closing.js";
-export { LIMITS, type Limits, SLEEPER_LIMITS } from "./rules/limits.js";
+export { type Limits, SLEEPER_LIMITS } from "./rules/limits.js";
 export type { ReadState } from "./rules/types.js";
 
 // Sending and reading posts.
-export type { PostReader } from "./app/posts/reader.js";
+export type { CursorOptions, InboxCursor, PostReader } from "./app/posts/reader.js";
 export type { PostWriter } from "./app/posts/writer.js";
 export type { SignOut } from "./app/retirement/sign_out.js";
 export { CONTENT_BYTES_MAX, encodeContent } from "./rules/content/encode.js";
 export { parseContent } from "./rules/content/parse.js";
 export { namedFile, readContext } from "./rules/content/read.js";
-export { sha256 } from "./rules/content/cipher.js";
+export { type Bytes, sha256 } from "./rules/content/cipher.js";
 export { bytesOf, labelOf } from "./rules/content/file_label.js";
 
 // Addresses, users and their devices.
 export { idOf, isAgent, isAgentName, isUser, isUserId, partyOf } from "./rules/addresses.js";
-export { type Directory, userOfKey } from "./app/users/directory.js";
+export { type Directory, type Found, userOfKey } from "./app/users/directory.js";
 export { checkDevice } from "./app/users/rules/judgement.js";
 export { LIST_AGE_MS_MAX, type ListedDevice } from "./rules/users/device_list.js";
 export { isDevice, isDeviceOf } from "./rules/users/principal.js";
@@ -59,6 +59,7 @@ export { loadSignatureCheck, type WasmSource } from "./endpoint/verify.js";
 
 // Checking values from an app or from the network.
 export {
+  type Field,
   FILE_FACTS,
   type Form,
   is32Bytes,
@@ -70,31 +71,31 @@ export {
 } from "./rules/content/fields.js";
 export { isEqual, isObject } from "./rules/content/json.js";
 export { isArrayBuffer, isBlob, isBytes, tagOf } from "./rules/util/kinds.js";
-export { optionCheck } from "./rules/util/options.js";
+export { type Names, type OptionCheck, optionCheck } from "./rules/util/options.js";
 export { fromBase64url, toBase64url } from "./rules/util/base64url.js";
 
 // Showing a value in a page.
 export { LiveValue } from "./app/live/live.js";
 export { isSlowToDraw } from "./app/value_view/rules/shown_value.js";
 export { adoptStyles, VALUE_STYLES } from "./app/value_view/styles.js";
-export { MARK_WORDS, ValueView } from "./app/value_view/value_view.js";
+export { type CreateNode, type DecorateNode, MARK_WORDS, ValueView } from "./app/value_view/value_view.js";
 export { DISGUISE_TEXTS, disguisesIn } from "./rules/content/disguised_text.js";
 export { fileText } from "./rules/content/text.js";
 export { isUnusual, userText } from "./rules/users/user_text.js";
 
 // A report on a file, in the words of the report on an export.
 export { checkOptions, verdictOf } from "./app/evidence/report.js";
-export { type FileMatching, matchFiles } from "./app/evidence/files.js";
+export { type FileMatching, type FilesOfPosts, matchFiles } from "./app/evidence/files.js";
 export { serverFinding, timeFinding } from "./app/evidence/findings.js";
 export { TIME_GAP_MS_MAX } from "./app/evidence/messages.js";
 export { listText, shapeOf } from "./app/evidence/names.js";
-export { restore } from "./app/evidence/restore.js";
-export { framed, textWithQuotes } from "./app/evidence/text.js";
+export { type Repair, restore, type RestoredFile } from "./app/evidence/restore.js";
+export { framed, type Outline, textWithQuotes } from "./app/evidence/text.js";
 export { explainProblem, WRONG_FILE } from "./app/evidence/wording.js";
 
 // A push in a service worker.
 export { authorAndText, handlePushWith } from "./app/notifications/push.js";
-export type { OpenPosts } from "./app/notifications/unseen.js";
+export type { FindOpenPosts, OpenPosts } from "./app/notifications/unseen.js";
 
 // A subclass of `AgentObject`.
 export {
@@ -113,7 +114,7 @@ export type { RunExclusive } from "./app/serve/server.js";
 export type { ObjectStorage } from "./endpoint/durable_object/storage.js";
 
 // A route of the app's Worker.
-export { answerProgram } from "./app/cloudflare/program_route.js";
+export { answerProgram, type ProgramRoute } from "./app/cloudflare/program_route.js";
 export { type Answer, answerWith, failure, workerFailure } from "./app/cloudflare/rules/answer.js";
 export { type Erased, type Erasure, parseErasure } from "./app/cloudflare/rules/erasure.js";
 export {
@@ -135,12 +136,13 @@ export { hasCode, invalidOptions } from "./rules/errors.js";
 export { createLog } from "./endpoint/log.js";
 export { errorFields, type Fields } from "./rules/log/line.js";
 export type { Log } from "./rules/log/log.js";
+export type { Level } from "./rules/log/logger.js";
 
 // Time.
-export { Clock } from "./endpoint/time/clock.js";
-export { startTimer, withDeadline } from "./endpoint/time/timer.js";
+export { Clock, type TimeSource } from "./endpoint/time/clock.js";
+export { startTimer, type TimeLimit, withDeadline } from "./endpoint/time/timer.js";
 export { withTimeout } from "./app/serve/timeout.js";
-export { backoffMs, DAY_MS, END_OF_TIME, HOUR_MS, sortable } from "./rules/util/time.js";
+export { type Backoff, backoffMs, DAY_MS, END_OF_TIME, HOUR_MS, sortable } from "./rules/util/time.js";
 
 // Concurrency.
 export { abortable, linkedController } from "./rules/util/abort.js";

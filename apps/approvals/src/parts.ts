@@ -14,11 +14,14 @@ import { ReceivedRequests } from "./deciding/received_requests.js";
 import type { ReceiverParts } from "./deciding/request_receiver.js";
 import type { Budget } from "./delivery/device_queue.js";
 import { Outbox } from "./delivery/outbox.js";
+import { APPROVAL_LIMITS, type ApprovalLimits } from "./delivery/rules/limits.js";
 
 /** What a Durable Object adds to an asker. */
 export interface Hosting {
   readonly keeper?: ReceiptKeeper;
   readonly budget?: Budget;
+  /** Only a simulation passes others. */
+  readonly limits?: ApprovalLimits | undefined;
   /** Gets what the app should know, such as a user whom no request reaches. The failed work is retried. Without it, only the log does. */
   readonly onError?: (error: unknown, ids?: Fields) => void;
 }
@@ -35,18 +38,20 @@ export interface ApprovalParts extends AskerParts, ReceiverParts {
 const built = /* @__PURE__ */ new WeakMap<Endpoint, ApprovalParts>();
 
 /** Call it before anything else uses the endpoint for approvals. */
-export function buildApprovalParts(given: Endpoint, { keeper, budget, onError }: Hosting): ApprovalParts {
+export function buildApprovalParts(given: Endpoint, hosting: Hosting): ApprovalParts {
+  const { keeper, budget, onError, limits = APPROVAL_LIMITS } = hosting;
   const { endpoint, directory, reader, writer, signOut } = partsOf(given);
   const client = { endpoint, directory, reader, writer };
 
-  const sentRequests = new SentRequests(endpoint, keeper, budget);
+  const sentRequests = new SentRequests(endpoint, limits, keeper, budget);
   const outbox: Outbox = new Outbox({
     ...client,
+    limits,
     budget,
     statements: statementSource(endpoint, sentRequests, (device) => asker.expectAnswerFrom(device)),
     report: onError ?? ((error, ids) => endpoint.log.failed("delivery", error, ids)),
   });
-  const asker = new Asker({ ...client, sentRequests, outbox }, onError);
+  const asker = new Asker({ ...client, limits, sentRequests, outbox }, onError);
 
   const formerAskers = new FormerAskers(endpoint);
   const receivedRequests = new ReceivedRequests(endpoint, writer, formerAskers);
@@ -56,7 +61,7 @@ export function buildApprovalParts(given: Endpoint, { keeper, budget, onError }:
     for (const part of [sentRequests, outbox, asker, formerAskers]) part.start();
     signOut.alsoWaitFor((signal) => receivedRequests.untilSent(signal));
   };
-  const parts = { ...client, sentRequests, outbox, asker, formerAskers, receivedRequests, lists, start };
+  const parts = { ...client, limits, sentRequests, outbox, asker, formerAskers, receivedRequests, lists, start };
   built.set(endpoint, parts);
   return parts;
 }

@@ -1,9 +1,11 @@
 // The limits of the simulated year. They are small, so that they meet. A test checks that the years reach each of them.
 
 export const SMALL_LIMITS = {
-  // `Limits` of `rules/limits.ts`.
+  // The client's `Limits`.
   rowsPerPage: 3,
   unfinishedPosts: 16,
+
+  // The approvals' `ApprovalLimits`.
   openPerCauser: 5,
   /** It takes three users to use these up. */
   openPerAddressee: 12,

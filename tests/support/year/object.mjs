@@ -12,6 +12,7 @@ import { firstTime } from "../../../target/approvals-package/dist/tables/table.j
 import { ObjectDatabase } from "../../../target/client-package/dist/endpoint/durable_object/database.js";
 import { INDEX } from "../../../target/approvals-package/dist/asking/rules/asked.js";
 import { SECOND } from "./scheduler.mjs";
+import { SMALL_LIMITS } from "./limits.mjs";
 
 export class SimulatedObject {
   #storage;
@@ -36,7 +37,7 @@ export class SimulatedObject {
       erase: async (erasure) => eraseUser(storage, await opened, erasure),
       report: app.onError,
     };
-    const approvals = new ObjectApprovals(host, app);
+    const approvals = new ObjectApprovals(host, app, SMALL_LIMITS);
     const { operator } = approvals;
     this.operatorCalls = {
       copy: operator.copy.bind(operator),

@@ -1,13 +1,9 @@
 // @ts-nocheck
 // The app of the simulated year: an agent that asks for approvals, writes to users and answers messages, in one or two processes.
-// It uses only the public API. The record of its requests comes from its store, so that the checkers need no call.
+// It uses the public API, except to pass small limits. The record of its requests comes from its store, so that the checkers need no call.
 
-import {
-  requestApproval,
-  startApprovals,
-  submitApproval,
-  withdrawApproval,
-} from "../../../target/approvals-package/dist/index.js";
+import { requestApproval, submitApproval, withdrawApproval } from "../../../target/approvals-package/dist/index.js";
+import { buildApprovalParts } from "../../../target/approvals-package/dist/parts.js";
 import * as app from "../../../target/client-package/dist/app.js";
 import { Engine } from "./engine.mjs";
 import { identityOf } from "./identity.mjs";
@@ -88,7 +84,7 @@ export class Shop {
   }
 
   runApp({ endpoint }) {
-    startApprovals(endpoint);
+    buildApprovalParts(endpoint, { limits: this.#world.limits }).start();
     app.serve(endpoint, (message) => this.answer(message)).catch((error) => this.#world.fail(error));
   }
 

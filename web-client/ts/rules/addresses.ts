@@ -24,7 +24,7 @@ export const isAgent = (address: unknown): address is AgentAddress =>
 /** Whether an address has the form of a device's. Only its card shows that it is one. */
 export const looksLikeDevice = (agent: string): boolean => /^agent:u-[a-z2-7]{26}$/.test(agent);
 
-/** Whether an address names a user, and not an agent or a group. {@link userIdOf} also checks the id. */
+/** Whether an address names a user, and not an agent or a group. `userIdOf` also checks the id. */
 export const isUser = (address: string): address is UserAddress => address.startsWith("user:");
 
 /** The id in a user's address. */

@@ -8,6 +8,7 @@ import { type Directory, type ExtendedEndpoint, isUser, parseContent } from "@co
 import type { StatementSource } from "../delivery/device_queue.js";
 import type { FirstAttempt, Outbox } from "../delivery/outbox.js";
 import { KEEP_MS, type NewEntry } from "../delivery/rules/entry.js";
+import type { ApprovalLimits } from "../delivery/rules/limits.js";
 import type { Obstacle } from "../delivery/rules/mailbox.js";
 import { approvalContent } from "../statements/rules/format.js";
 import { deadlineOf } from "../statements/rules/times.js";
@@ -21,6 +22,7 @@ export interface SendingParts {
   readonly directory: Directory;
   readonly outbox: Outbox;
   readonly sentRequests: SentRequests;
+  readonly limits: ApprovalLimits;
 }
 
 const payerOf = (endpoint: ExtendedEndpoint, { request, causedBy }: Asked): Party =>
@@ -125,7 +127,7 @@ export function addresseesOf(parts: SendingParts, { asked, recipients }: Stored)
   const stateOf = async (to: Party): Promise<AddresseeState> => {
     const own = recipients.filter(({ addressee }) => addressee === to);
     const devices = await Promise.all(own.map((recipient) => progressOf(parts, asked, recipient)));
-    const isUsedUp = asked.ending === undefined && own.length >= parts.endpoint.limits.devicesPerRequest;
+    const isUsedUp = asked.ending === undefined && own.length >= parts.limits.devicesPerRequest;
     return addresseeState(to, devices, isUsedUp ? "refused" : await obstacleFor(parts, asked, to));
   };
   return Promise.all(asked.request.statement.payload.to.map(stateOf));

@@ -10,6 +10,7 @@ import { type AgentAddress, ConclaveError } from "@conclave/client";
 import type { Party } from "@conclave/client/app";
 import { type ExtendedEndpoint, KeyedQueue, sortable } from "@conclave/client/extension";
 import type { Budget } from "../delivery/device_queue.js";
+import type { ApprovalLimits } from "../delivery/rules/limits.js";
 import type { Owner } from "../statements/rules/status.js";
 import { scan, Table } from "../tables/table.js";
 import type { ReceiptKeeper } from "./receipt_keeper.js";
@@ -53,6 +54,7 @@ export class SentRequests {
   readonly keeper: ReceiptKeeper | undefined;
 
   readonly #endpoint: ExtendedEndpoint;
+  readonly #limits: ApprovalLimits;
   readonly #budget: Budget | undefined;
   /** The quota of the values refuses only new requests, so that an open one can always end. */
   readonly #newlyAsked: Table<Asked>;
@@ -63,10 +65,16 @@ export class SentRequests {
   /** The indexes of the limits of the requests that are not stored yet, by key. Calls that run side by side must count each other. */
   readonly #making = new Map<string, readonly string[]>();
 
-  constructor(endpoint: ExtendedEndpoint, keeper: ReceiptKeeper | undefined, budget: Budget | undefined) {
+  constructor(
+    endpoint: ExtendedEndpoint,
+    limits: ApprovalLimits,
+    keeper: ReceiptKeeper | undefined,
+    budget: Budget | undefined,
+  ) {
     this.keeper = keeper;
     this.#budget = budget;
     this.#endpoint = endpoint;
+    this.#limits = limits;
     const layout = { ...ASKED, indexesOf: keeper ? workIndexesOf : indexesOfAsked };
     this.#newlyAsked = new Table(endpoint.values, layout);
     this.#asked = new Table(endpoint.exemptValues, layout);
@@ -151,15 +159,15 @@ export class SentRequests {
   }
 
   #limitsOf({ to, causer }: Parties): OpenLimit[] {
-    const { limits, address } = this.#endpoint;
+    const { address } = this.#endpoint;
     const ofAddressees = to.map((one) => ({
       index: INDEX.openFor(one),
-      max: limits.openPerAddressee,
+      max: this.#limits.openPerAddressee,
       subject: `${one} has`,
     }));
     if (causer === undefined || causer === address) return ofAddressees;
     return [
-      { index: INDEX.causedBy(causer), max: limits.openPerCauser, subject: `${causer} has caused` },
+      { index: INDEX.causedBy(causer), max: this.#limits.openPerCauser, subject: `${causer} has caused` },
       ...ofAddressees,
     ];
   }

@@ -6,7 +6,7 @@ import type { ApprovalStatus } from "../deciding/rules/received.js";
 import { partyText } from "../receipt/names.js";
 import { requestWarning } from "../statements/rules/warnings.js";
 
-/** The card's own words. Each {@link app!ApprovalStatus ApprovalStatus}, such as `open`, is also a key. */
+/** The card's own words. Each {@link approvals!ApprovalStatus ApprovalStatus}, such as `open`, is also a key. */
 export interface CardWords extends MarkWords, Readonly<Record<ApprovalStatus, string>> {
   /** The label of the asker's name. */
   readonly asker: string;

@@ -20,6 +20,7 @@ import {
   withoutDevice,
   withPost,
 } from "./rules/entry.js";
+import type { ApprovalLimits } from "./rules/limits.js";
 import type { DeviceResult } from "./rules/mailbox.js";
 import { failureReason, refusesMessage, type WaitReason } from "./rules/wait.js";
 import { type DeviceFacts, obstacleTo } from "./rules/window.js";
@@ -55,6 +56,7 @@ export interface OutboxParts {
   readonly endpoint: ExtendedEndpoint;
   readonly directory: Directory;
   readonly writer: PostWriter;
+  readonly limits: ApprovalLimits;
   /** Only a Durable Object has one. */
   readonly budget: Budget | undefined;
   readonly statements: StatementSource;
@@ -111,7 +113,7 @@ export class DeviceQueue {
     const hasMore = this.#posted.length === batch;
     const wait = hasMore ? "pending" : this.#wait;
     const isGone = (state === "retired" && wait === undefined) || (state === "idle" && wait === "away" && !isPresent);
-    if (this.#wait !== undefined) await this.#keepMessages(isGone ? 0 : this.#endpoint.limits.messagesPerDevice);
+    if (this.#wait !== undefined) await this.#keepMessages(isGone ? 0 : this.#parts.limits.messagesPerDevice);
     // An idle device gets a request only to find out whether it is there.
     const takesRequests = state !== "idle" && this.#posted.includes("request");
     const isReached = takesRequests || (isPresent && state !== "suspended" && wait !== "unreadable");

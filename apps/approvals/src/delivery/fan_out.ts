@@ -7,6 +7,7 @@ import type { Party } from "@conclave/client/app";
 import { type Directory, type ExtendedEndpoint, isUser, LIST_AGE_MS_MAX } from "@conclave/client/extension";
 import type { OutboxStore } from "./outbox_store.js";
 import { isExpired, type OutboxEntry, withDevices } from "./rules/entry.js";
+import type { ApprovalLimits } from "./rules/limits.js";
 import {
   chooseDevices,
   type Found,
@@ -37,11 +38,13 @@ export class FanOut {
   readonly #endpoint: ExtendedEndpoint;
   readonly #directory: Directory;
   readonly #store: OutboxStore;
+  readonly #limits: ApprovalLimits;
 
-  constructor(endpoint: ExtendedEndpoint, directory: Directory, store: OutboxStore) {
+  constructor(endpoint: ExtendedEndpoint, directory: Directory, store: OutboxStore, limits: ApprovalLimits) {
     this.#endpoint = endpoint;
     this.#directory = directory;
     this.#store = store;
+    this.#limits = limits;
   }
 
   /**
@@ -103,7 +106,7 @@ export class FanOut {
     return this.#store.change(entry, (stored) => {
       if (isExpired(stored, now)) return undefined;
       if (stored.payload.kind !== "request") return stored;
-      if (error === undefined) return withDevices(stored, devices, this.#endpoint.limits.devicesPerRequest, idle);
+      if (error === undefined) return withDevices(stored, devices, this.#limits.devicesPerRequest, idle);
       return stored.stage === "unassigned" ? { ...stored, stage: "assigned" } : stored;
     });
   }

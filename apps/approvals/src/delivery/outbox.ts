@@ -76,7 +76,7 @@ export class Outbox {
     this.#directory = directory;
     this.#writer = writer;
     this.#store = new OutboxStore(endpoint);
-    this.#fanOut = new FanOut(endpoint, directory, this.#store);
+    this.#fanOut = new FanOut(endpoint, directory, this.#store, parts.limits);
     this.#sender = new Sender(parts, this.#store);
     this.#timer = new DueTimer(endpoint, [INDEX.due, INDEX.review], (target) => this.#runDue(target));
   }

@@ -9,6 +9,7 @@ import type { Reply } from "@conclave/client/app";
 import type { AgentExtension, AgentHost, Answer, OpenExtension, Opening } from "@conclave/client/extension";
 import type { ApprovalResult } from "../asking/result.js";
 import { INDEX } from "../asking/rules/asked.js";
+import type { ApprovalLimits } from "../delivery/rules/limits.js";
 import type { ApprovalCallback } from "../http/callbacks.js";
 import { historyOf } from "../http/history.js";
 import { HistoryGate } from "../http/history_gate.js";
@@ -45,10 +46,13 @@ export class ObjectApprovals implements AgentExtension {
   readonly #app: ApprovalApp;
   readonly #store: ReceiptStore;
   readonly #historyGate: HistoryGate;
+  readonly #limits: ApprovalLimits | undefined;
 
-  constructor(host: AgentHost<OpenApprovals>, app: ApprovalApp) {
+  /** Only a simulation passes `limits`. */
+  constructor(host: AgentHost<OpenApprovals>, app: ApprovalApp, limits?: ApprovalLimits) {
     this.#host = host;
     this.#app = app;
+    this.#limits = limits;
     this.#store = new ReceiptStore(host.storage);
     this.#historyGate = new HistoryGate(() => host.options());
     this.kept = new KeptApprovals(this.#store, host);
@@ -61,7 +65,7 @@ export class ObjectApprovals implements AgentExtension {
     const { kept, http } = this;
     const { storage, report: onError } = this.#host;
     const budget = new PostBudget(opening.budget);
-    const parts = buildApprovalParts(opening.endpoint, { keeper: kept, budget, onError });
+    const parts = buildApprovalParts(opening.endpoint, { keeper: kept, budget, onError, limits: this.#limits });
     const { endpoint } = parts;
     // The values can have approvals that the receipt store lacks: from an earlier release, or from the time as a plain `AgentObject`.
     if (isUpgrade || !this.#store.exists) await kept.adoptAll(parts);

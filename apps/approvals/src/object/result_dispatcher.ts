@@ -11,7 +11,6 @@ import {
   CoalescingTask,
   Deferred,
   type Fields,
-  LIMITS,
   type RunExclusive,
   withTimeout,
   type WorkQueue,
@@ -19,6 +18,7 @@ import {
 import { type ApprovalResult, resultOf } from "../asking/result.js";
 import { type Asked, belongsTo, idsOf, handingOver, INDEX, partyAt } from "../asking/rules/asked.js";
 import { sendReply } from "../asking/sending.js";
+import { APPROVAL_LIMITS } from "../delivery/rules/limits.js";
 import type { ApprovalParts } from "../parts.js";
 import type { KeptApprovals } from "../receipt_store/kept_approvals.js";
 import { isHandedOver } from "../receipt_store/rules/stage.js";
@@ -29,7 +29,7 @@ import { RoundRobin } from "./rules/round_robin.js";
 const OVERDUE_WAIT_MS = 10_000;
 
 /** How many due results the round robin chooses from. It is more than one causer can have open, so others are among them. */
-const DUE_MAX = 2 * LIMITS.openPerCauser;
+const DUE_MAX = 2 * APPROVAL_LIMITS.openPerCauser;
 
 export interface ApprovalHandlers {
   onApproval(result: ApprovalResult): Reply | Promise<Reply>;

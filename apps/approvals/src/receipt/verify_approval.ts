@@ -94,7 +94,7 @@ function differences(approval: VerifiedApproval, report: ReceiptReport, expect: 
  * const { decisions } = await verifyApproval(receipt, { registryKey, expect }); // throws unless both have approved
  * ```
  *
- * @throws {@link ConclaveError} `invalid-file`, `unexpected-receipt`, `invalid-options`, or `module-unavailable`. Also the signal's
+ * @throws {@link client!ConclaveError ConclaveError} `invalid-file`, `unexpected-receipt`, `invalid-options`, or `module-unavailable`. Also the signal's
  * reason, or the error of a file that cannot be read.
  */
 export async function verifyApproval(

@@ -152,14 +152,14 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    * With `newDevices: "ask"`, those of a new device wait until it is accepted.
    *
    * One call may take five minutes. After this method has thrown, that sender's later messages in the conversation wait, and other
-   * senders are served. A reply that cannot be sent, such as `null` or one over 32 KiB, goes to {@link AgentObject.onError} once,
+   * senders are served. A reply that cannot be sent, such as `null` or one over 32 KiB, goes to `onError` once,
    * and the message is acknowledged.
    */
   protected onMessage?(message: Message, context: MessageContext): Reply | Promise<Reply>;
 
   /**
    * Called when an opening or a message fails, which an alarm tries again, when a reply can never be sent, when a limit keeps the
-   * agent from working, and when the object is filling up. By default the error goes to the `logger` of {@link AgentObject.options}.
+   * agent from working, and when the object is filling up. By default the error goes to the `logger` of `options`.
    *
    * `ids` name what has failed, such as a message. Pass them on if you call `super.onError`.
    */

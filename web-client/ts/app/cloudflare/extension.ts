@@ -83,6 +83,7 @@ export interface WorkQueue {
 export interface SlicedJob {
   /** When the next slice is due. */
   dueAt(): number;
+  /** Does the next slice of the work. */
   slice(): Promise<void>;
 }
 

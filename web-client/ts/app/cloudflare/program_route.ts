@@ -20,6 +20,7 @@ export interface ProgramRoute<Role> {
   /** The caller has the first role whose function knows it. Each gets the request without its body and its cookies. */
   readonly roles: readonly {
     readonly role: Role;
+    /** The app's function that recognises a caller of this role. */
     readonly authenticate: ((request: Request) => Caller | Promise<Caller>) | undefined;
   }[];
   /** Calls the object that has the name `agent`. A `ConclaveError` is sent to the caller, and any other error is logged. */

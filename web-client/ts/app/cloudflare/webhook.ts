@@ -1,6 +1,6 @@
 /**
  * A webhook's address is public, so its receiver must check who has called. This file verifies and parses the deployment's webhooks, which
- * have HMAC signatures in the format of Standard Webhooks. It also signs in that format, for an extension that sends webhooks of its own.
+ * have HMAC signatures in the format of Standard Webhooks.
  */
 import { fromBase64url, toBase64url } from "../../rules/util/base64url.js";
 import { readBody } from "../../rules/util/read_body.js";

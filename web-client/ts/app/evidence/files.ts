@@ -99,13 +99,13 @@ class Candidate {
 }
 
 /** The files that each message names. A receipt's request is its only message. */
-type Named = readonly (readonly (FilePart | NamedFile)[])[];
+export type FilesOfPosts = readonly (readonly (FilePart | NamedFile)[])[];
 
 /** Lists the files of each post. */
-export const filesIn = (posts: readonly HistoryEntry[]): Named => posts.map(({ content }) => readFiles(content));
+export const filesIn = (posts: readonly HistoryEntry[]): FilesOfPosts => posts.map(({ content }) => readFiles(content));
 
 /** Yields every named file, as not supplied. */
-function* namedFiles(messages: Named): Generator<readonly [ReportedFile, FilePart | NamedFile]> {
+function* namedFiles(messages: FilesOfPosts): Generator<readonly [ReportedFile, FilePart | NamedFile]> {
   for (const [position, parts] of messages.entries()) {
     for (const [index, part] of parts.entries()) {
       const { sha256 } = part;
@@ -126,7 +126,7 @@ export const withoutFiles = (posts: readonly HistoryEntry[]): FileMatching => ({
 
 /** @throws the signal's reason, or the error of a file that cannot be read. */
 export async function matchFiles(
-  messages: Named,
+  messages: FilesOfPosts,
   supplied: readonly SuppliedFile[],
   signal: AbortSignal | undefined,
 ): Promise<FileMatching> {

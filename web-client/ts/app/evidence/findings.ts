@@ -234,6 +234,7 @@ function wording({ members }: VerifiedExport, messages: readonly ReportedMessage
   ];
 }
 
+/** Says by when the file existed, if the server has dated it. */
 export function timeFinding({ existedBefore }: Pick<VerifiedExport, "existedBefore">): Finding {
   const asked = { topic: "time", question: "When did it exist?" } as const;
   return existedBefore === undefined
@@ -253,6 +254,7 @@ export function timeFinding({ existedBefore }: Pick<VerifiedExport, "existedBefo
       };
 }
 
+/** Says whether the file is from the server whose key the reader has given. */
 export function serverFinding(isKeyTrusted: boolean): Finding {
   const asked = { topic: "server", question: "Is it from the right server?" } as const;
   return isKeyTrusted

@@ -30,7 +30,7 @@ const checkNames = /* @__PURE__ */ optionCheck<CheckOptions>({
   wasm: true,
 });
 
-/** @throws {@link ConclaveError} `invalid-options` for an unknown option, or for `files` that are no blobs. */
+/** @throws {@link client!ConclaveError ConclaveError} `invalid-options` for an unknown option, or for `files` that are no blobs. */
 export function checkOptions(options: CheckOptions): void {
   checkNames(options);
   const { files = [] } = options;

@@ -110,10 +110,18 @@ function isCut(line: Uint8Array): boolean {
 /** Enough of a file to hold the start of its first line, after any harmless damage. */
 const START_BYTES = 4_096;
 
-/** Returns the restored start of a file, and a function that reads the whole file. `repairs` fills while it is read. */
-export async function restore(
-  file: Blob,
-): Promise<{ start: string; read: () => ReadableStream<Uint8Array>; repairs: ReadonlySet<Repair> }> {
+/** A file with the changes undone that editors and mail programs make. */
+export interface RestoredFile {
+  /** The first few kilobytes. */
+  readonly start: string;
+  /** Reads the whole file. */
+  readonly read: () => ReadableStream<Uint8Array>;
+  /** It fills while the file is read. */
+  readonly repairs: ReadonlySet<Repair>;
+}
+
+/** Reads the start of a file, and prepares to restore the rest. */
+export async function restore(file: Blob): Promise<RestoredFile> {
   const first = new Uint8Array(await file.slice(0, START_BYTES).arrayBuffer());
   const peek = new Restorer(first);
   const whole = new Restorer(first);

@@ -7,7 +7,8 @@ import type { Report } from "./report.js";
 const MESSAGES_SHOWN_MAX = 10;
 
 /** What the report on any kind of file has. */
-interface Outline extends Pick<Report, "headline" | "summary" | "technical" | "remarks" | "limits" | "fingerprint"> {
+export interface Outline
+  extends Pick<Report, "headline" | "summary" | "technical" | "remarks" | "limits" | "fingerprint"> {
   readonly findings: readonly Omit<Finding, "topic">[];
 }
 

@@ -109,6 +109,7 @@ function technicalText(line: number, reason: string): string {
   return `Line ${line}: ${reason.slice(0, REASON_LENGTH_MAX).replace(/[^ -~]/g, "?")}`;
 }
 
+/** Explains why a file is not valid. `advice` is appended to the summary. */
 export function explainProblem(problem: ExportProblem, advice = ""): Explanation {
   const [headline, summary] = PROBLEMS[problem];
   return { headline, summary: summary + advice, remarks: [], messages: [], files: [], findings: [], limits: [] };

@@ -54,6 +54,7 @@ export class ErasedUser extends ConclaveError {
   }
 }
 
+/** Knows each user's devices. It stores the Registry's answers, and checks them against the devices' signed cards. */
 export class Directory {
   readonly #endpoint: Endpoint;
   readonly #values: Values;
@@ -157,11 +158,13 @@ export class Directory {
     if (!this.#isErased(user, [{ agent }])) await this.#values.put(userKey(agent), user);
   }
 
+  /** Marks a user's new device as accepted. */
   async accept(user: UserAddress, agent: AgentAddress): Promise<void> {
     await this.devices(user, Infinity, agent);
     await this.#values.update<DeviceList>(listKey(user), (list) => list && withAccepted(list, agent));
   }
 
+  /** Ends a device of this endpoint's user at the Registry. */
   async retire(user: UserAddress, agent: AgentAddress, signal: AbortSignal | undefined): Promise<void> {
     await this.#registry.retire(agent, signal);
     // The device is retired even if this fails. The next lookup then brings the list up to date.

@@ -21,6 +21,7 @@ export interface MarkWords {
   readonly emptyObject: string;
 }
 
+/** The English words of the marks. */
 export const MARK_WORDS: MarkWords = {
   spaces: (count) => `${count} spaces`,
   hidden: (code, count) => (count === 1 ? `⟨${code}⟩` : `⟨${code} and ${count - 1} more hidden⟩`),
@@ -34,16 +35,17 @@ export const MARK_WORDS: MarkWords = {
 const DOTS_MAX = 8;
 
 /** Like React's `createElement`. */
-type Create<Node> = (tag: string, props: Record<string, string>, ...children: (Node | string)[]) => Node;
+export type CreateNode<Node> = (tag: string, props: Record<string, string>, ...children: (Node | string)[]) => Node;
 
 /** Returns the content of a top-level field, given its key and its drawn value. */
-type Decorate<Node> = (key: string, value: Node) => Node;
+export type DecorateNode<Node> = (key: string, value: Node) => Node;
 
+/** Draws signed values with the marks that show what is hidden in them. `Node` is an element of the DOM or of React. */
 export class ValueView<Node> {
-  readonly #create: Create<Node>;
+  readonly #create: CreateNode<Node>;
   readonly #words: MarkWords;
 
-  constructor(create: Create<Node>, words: MarkWords) {
+  constructor(create: CreateNode<Node>, words: MarkWords) {
     this.#create = create;
     this.#words = words;
   }
@@ -53,11 +55,12 @@ export class ValueView<Node> {
     return this.#line(shownText(signed));
   }
 
-  value(signed: JsonValue, decorate?: Decorate<Node>): Node {
+  /** Draws any JSON value. */
+  value(signed: JsonValue, decorate?: DecorateNode<Node>): Node {
     return this.#value(shownValue(signed), decorate);
   }
 
-  #value(shown: ShownValue, decorate: Decorate<Node> = (_, value) => value): Node {
+  #value(shown: ShownValue, decorate: DecorateNode<Node> = (_, value) => value): Node {
     const h = this.#create;
     if (shown.kind === "pieces") return this.#line(shown.pieces);
     if (shown.kind === "list")

@@ -4,15 +4,25 @@
  */
 export interface ObjectStorage {
   readonly kv: {
+    /** Returns `undefined` if the key has no value. */
     get<T>(key: string): T | undefined;
+    /** Stores a copy of the value. */
     put(key: string, value: unknown): void;
+    /** Deletes the value, if there is one. */
     delete(key: string): unknown;
+    /** Returns the first values whose keys begin with `prefix`, in the order of the keys. */
     list<T>(options: { prefix: string; limit: number }): Iterable<[key: string, value: T]>;
   };
   readonly sql: {
     readonly databaseSize: number;
-    /** A blob in a row is an `ArrayBuffer`. */
-    exec(statement: string, ...values: unknown[]): { toArray(): Record<string, unknown>[] };
+    /** Runs one statement. */
+    exec(
+      statement: string,
+      ...values: unknown[]
+    ): {
+      /** Returns the rows. A blob in a row is an `ArrayBuffer`. */
+      toArray(): Record<string, unknown>[];
+    };
   };
   /** Undoes the writes of `work` if it throws. */
   transactionSync(work: () => void): void;

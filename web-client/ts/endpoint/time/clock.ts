@@ -10,12 +10,13 @@ export interface TimeSource {
   readonly now: () => number;
   /** Milliseconds on a clock that is never set. */
   readonly monotonic: () => number;
+  /** Like the function `startTimer`. */
   readonly startTimer: typeof startTimer;
 }
 
 const RUNTIME: TimeSource = { now: () => Date.now(), monotonic: () => performance.now(), startTimer };
 
-/** `timer.ts` documents the methods. */
+/** The local time and timers. Without a `source`, they are the runtime's. */
 export class Clock implements TimeSource {
   readonly now: TimeSource["now"];
   readonly monotonic: TimeSource["monotonic"];
@@ -27,10 +28,12 @@ export class Clock implements TimeSource {
     this.startTimer = source.startTimer;
   }
 
+  /** Waits for `delayMs`, or throws the signal's reason. */
   sleepOrThrow(delayMs: number, signal: AbortSignal | undefined): Promise<void> {
     return sleepOrThrow(delayMs, signal, this.startTimer);
   }
 
+  /** Like the function `withDeadline`, on this clock. */
   withDeadline<T>(
     limit: TimeLimit,
     outer: AbortSignal | undefined,

@@ -46,6 +46,7 @@ export async function sleepOrThrow(
 /** How long the work may take, and the reason with which its signal aborts after that. */
 export interface TimeLimit {
   readonly ms: number;
+  /** Makes the reason with which the signal aborts when the time is over. */
   late?(): Error;
 }
 

@@ -5,6 +5,7 @@
  */
 import { fromBase64url, toBase64url } from "../util/base64url.js";
 
+/** Bytes as Web Crypto takes them: not in shared memory. */
 export type Bytes = Uint8Array<ArrayBuffer>;
 
 /** A ciphertext is this much longer than its file. */

@@ -20,7 +20,7 @@ export const LONE_SURROGATE = /\p{Surrogate}/u;
 /**
  * The content as JSON text. The wasm module checks the members of each part.
  *
- * @throws {@link ConclaveError} `content-invalid`. The message names the path, such as `content[0].value.when`.
+ * @throws {@link client!ConclaveError ConclaveError} `content-invalid`. The message names the path, such as `content[0].value.when`.
  */
 export function encodeContent(content: unknown): string {
   const parents = new Set<object>();

@@ -11,7 +11,7 @@ export function labelOf(blob: Blob, name = (blob as Partial<File>).name || "file
   return { name, type: blob.type.split(";", 1).find(isMediaType) ?? UNKNOWN_TYPE };
 }
 
-/** @throws {@link ConclaveError} `invalid-options` */
+/** Reads a file into memory. @throws {@link client!ConclaveError ConclaveError} `invalid-options` */
 export async function bytesOf(blob: Blob): Promise<Uint8Array<ArrayBuffer>> {
   try {
     return new Uint8Array(await blob.arrayBuffer());

@@ -16,7 +16,7 @@ const isContent = (value: unknown): value is Content => isList(value, 1, Infinit
 /**
  * Returns a copy of what an app wants to send.
  *
- * @throws {@link ConclaveError} `content-invalid`
+ * @throws {@link client!ConclaveError ConclaveError} `content-invalid`
  */
 export function parseContent(content: string | Content): Content {
   const parts = JSON.parse(encodeContent(typeof content === "string" ? [{ type: "text", text: content }] : content));

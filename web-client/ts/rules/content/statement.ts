@@ -107,6 +107,7 @@ export const NEED_MAX = 6;
 /** The most levels of arrays and objects in a statement. A post may have 64, and a statement is inside one. */
 export const STATEMENT_DEPTH_MAX = 48;
 
+/** Every way in which an approval can end. */
 export const OUTCOMES: readonly ApprovalOutcome[] = ["approved", "edited", "rejected", "withdrawn", "expired"];
 
 /** Writes milliseconds since the epoch as the time of a statement. */

@@ -40,6 +40,7 @@ export class Log {
     return LEVELS.filter((level) => this.isEnabled(level));
   }
 
+  /** Whether somebody listens to this level. */
   isEnabled(level: Level): boolean {
     return this.#loggers().some((logger) => logger[level] !== undefined);
   }
@@ -53,18 +54,22 @@ export class Log {
     return () => void this.#subscribers.delete(logger);
   }
 
+  /** Logs a step that helps to find a fault. */
   debug(message: string, fields?: Fields): void {
     this.write("debug", message, fields);
   }
 
+  /** Logs a normal event that an operator wants to see. */
   info(message: string, fields?: Fields): void {
     this.write("info", message, fields);
   }
 
+  /** Logs a problem after which the work goes on. */
   warn(message: string, fields?: Fields): void {
     this.write("warn", message, fields);
   }
 
+  /** Logs a problem that somebody must fix. */
   error(message: string, fields?: Fields): void {
     this.write("error", message, fields);
   }
@@ -81,6 +86,7 @@ export class Log {
     return (error) => void this.failed(work, error, fields);
   }
 
+  /** Logs a line, unless its rate limit is reached. */
   write(level: Level, message: string, fields: Fields = {}): void {
     if (!this.isEnabled(level)) return;
     const key = `${level} ${message}`;
@@ -99,7 +105,7 @@ export class Log {
     this.forward({ level, line: `${this.#prefix} ${text}` });
   }
 
-  /** Passes on a finished line, such as one from a worker. Never throws. */
+  /** @internal Passes on a finished line, such as one from a worker. Never throws. */
   forward({ level, line }: Omit<LogRecord, "kind">): void {
     for (const logger of this.#loggers()) {
       try {

@@ -24,6 +24,7 @@ export interface Logger {
   error?(line: string): void;
 }
 
+/** How serious a line is. */
 export type Level = keyof Logger;
 
 export const LEVELS: readonly Level[] = ["debug", "info", "warn", "error"];

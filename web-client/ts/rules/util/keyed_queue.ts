@@ -6,6 +6,7 @@ export class KeyedQueue<Name> {
   /** The jobs of `join` that have not begun. */
   readonly #waiting = new Map<Name, Promise<unknown>>();
 
+  /** Runs `job` after the earlier jobs of this name, also if one of them has failed. */
   run<T>(name: Name, job: () => Promise<T>): Promise<T> {
     const result = (this.#last.get(name) ?? Promise.resolve()).then(job);
     const forget = (): void => void (this.#last.get(name) === last && this.#last.delete(name));

@@ -12,6 +12,7 @@ const hasMethod = (value: unknown, name: string): boolean =>
 /** Also true for Node's `Buffer`. */
 export const isBytes = (value: unknown): value is Uint8Array => tagOf(value) === "Uint8Array";
 
+/** Whether a value is an `ArrayBuffer` of any realm. */
 export const isArrayBuffer = (value: unknown): value is ArrayBuffer => tagOf(value) === "ArrayBuffer";
 
 /** Also by its shape, because happy-dom's class has no tag. */

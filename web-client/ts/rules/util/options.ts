@@ -2,11 +2,8 @@
 import { invalidOptions } from "../errors.js";
 import { tagOf } from "./kinds.js";
 
-/** The keys of every alternative of a union. */
-type KeysOf<T> = T extends unknown ? keyof T : never;
-
-/** Lists each option of a type. The compiler refuses a list that lacks one, or has one too many. */
-export type Names<Options> = Readonly<Record<KeysOf<Options>, true>>;
+/** Lists each option of a type, or of every alternative of a union. The compiler refuses a list that lacks one, or has one too many. */
+export type Names<Options> = Readonly<Record<Options extends unknown ? keyof Options : never, true>>;
 
 /** Throws unless its argument is `undefined`, or an object with known names only. */
 export type OptionCheck = (options: unknown) => void;

@@ -1,6 +1,8 @@
 /** Times and their lengths in milliseconds, and exponential backoff. */
 
+/** One hour. */
 export const HOUR_MS = 3_600_000;
+/** One day. */
 export const DAY_MS = 86_400_000;
 
 /** Later than any time that a post can name. */
