@@ -21,14 +21,16 @@ const ENDPOINT_KIB_MAX = 640;
  * @type {Record<string, number>}
  */
 const LAYERED_KIB_MAX = {
-  "@conclave/client/app": 732,
-  "@conclave/client/cloudflare": 711,
-  "@conclave/client/react": 712,
-  "@conclave/client/service-worker": 667,
-  "@conclave/approvals": 732,
-  "@conclave/approvals/cloudflare": 711,
-  "@conclave/approvals/react": 712,
-  "@conclave/approvals/service-worker": 667,
+  "@conclave/client/app": 676,
+  "@conclave/client/cloudflare": 684,
+  "@conclave/client/extension": 690,
+  "@conclave/client/react": 670,
+  "@conclave/client/service-worker": 669,
+  "@conclave/approvals": 739,
+  "@conclave/approvals/cloudflare": 763,
+  "@conclave/approvals/react": 744,
+  "@conclave/approvals/service-worker": 728,
+  "@conclave/approvals/verify": 702,
 };
 /** The allowed difference between table and build, in KiB. Covers rounding and compiler versions. */
 const ROUNDING_KIB = 1;
