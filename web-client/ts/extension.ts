@@ -24,7 +24,8 @@ export type { SignOut } from "./app/retirement/sign_out.js";
 export { CONTENT_BYTES_MAX, encodeContent } from "./rules/content/encode.js";
 export { parseContent } from "./rules/content/parse.js";
 export { namedFile, readContext } from "./rules/content/read.js";
-export { type Bytes, sha256 } from "./rules/content/cipher.js";
+export { sha256 } from "./rules/content/cipher.js";
+export type { Bytes } from "./rules/util/bytes.js";
 export { bytesOf, labelOf } from "./rules/content/file_label.js";
 
 // Addresses, users and their devices.

@@ -4,6 +4,7 @@
  */
 import { fromBase64url, toBase64url } from "../../rules/util/base64url.js";
 import { readBody } from "../../rules/util/read_body.js";
+import type { Bytes } from "../../rules/util/bytes.js";
 
 /** The deployment's bodies have under 300 bytes. */
 const BODY_BYTES_MAX = 4_096;
@@ -21,7 +22,7 @@ export interface Pushed {
 }
 
 /** Returns the body of a request that the deployment has signed. */
-export async function signedBody(signingKey: Uint8Array<ArrayBuffer>, request: Request): Promise<string | undefined> {
+export async function signedBody(signingKey: Bytes, request: Request): Promise<string | undefined> {
   const [id, seconds, signatures] = ["id", "timestamp", "signature"].map((name) =>
     request.headers.get(`webhook-${name}`),
   );

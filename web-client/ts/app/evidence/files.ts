@@ -8,10 +8,11 @@ import { safeFileName } from "../../rules/content/file_name.js";
 import { markedJson } from "../../rules/content/hidden.js";
 import { FILE_BYTES_MAX } from "../../rules/content/fields.js";
 import { type FilePart, readFiles } from "../../rules/content/read.js";
-import { type Bytes, encrypt, sha256 } from "../../rules/content/cipher.js";
+import { encrypt, sha256 } from "../../rules/content/cipher.js";
 import type { NamedFile } from "../../rules/content/statement.js";
 import type { HistoryEntry } from "../../rules/types.js";
 import type { Finding } from "./findings.js";
+import type { Bytes } from "../../rules/util/bytes.js";
 
 /** A file that the reader has. Its name only labels it in the report. */
 export type SuppliedFile = Blob & { readonly name?: string };

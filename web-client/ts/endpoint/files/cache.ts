@@ -9,7 +9,7 @@ import { errorFields } from "../../rules/log/line.js";
 import type { Log } from "../../rules/log/log.js";
 import type { Change, Database, Decide, Host, Key, Row } from "../host/host.js";
 import { rowAt, rowsWithPrefix } from "../host/lookups.js";
-import type { Bytes } from "../../rules/content/cipher.js";
+import type { Bytes } from "../../rules/util/bytes.js";
 
 /** Beyond either limit, the files that were used least recently are evicted. */
 export const CACHE_MAX = { bytes: 256 << 20, files: 1_000 };

@@ -17,10 +17,11 @@ import type { Connection } from "../transport/connection.js";
 import type { ContentPart } from "../../rules/types.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
 import { isBlob } from "../../rules/util/kinds.js";
-import { type Bytes, decrypt, encrypt, newKey, sha256, TAG_BYTES } from "../../rules/content/cipher.js";
+import { decrypt, encrypt, newKey, sha256, TAG_BYTES } from "../../rules/content/cipher.js";
 import { FileHttp, type Transfer } from "./http.js";
 import { FileCache } from "./cache.js";
 import { Semaphore } from "../../rules/util/semaphore.js";
+import type { Bytes } from "../../rules/util/bytes.js";
 
 /**
  * How far an upload or a download has come. After a retry, `bytes` begins again at 0.

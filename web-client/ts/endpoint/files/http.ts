@@ -11,7 +11,7 @@ import { delayAfter } from "../transport/retry.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { sleep, startTimer } from "../time/timer.js";
-import type { Bytes } from "../../rules/content/cipher.js";
+import type { Bytes } from "../../rules/util/bytes.js";
 
 const ATTEMPTS_MAX = 3;
 /** How long a transfer may make no progress (ATCH-070). */

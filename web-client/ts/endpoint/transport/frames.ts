@@ -3,6 +3,7 @@
  * response with an error status; it never throws.
  */
 import { type End, endOf, localEnd } from "./status.js";
+import type { Bytes } from "../../rules/util/bytes.js";
 
 /** The longest message that is read: the most the backend can be configured to send (API-282). */
 export const MESSAGE_BYTES_MAX = 25 * 1024 * 1024;
@@ -26,11 +27,8 @@ export type Fields = Readonly<Record<string, string>>;
 /** The next item of a response: a message or the final status. */
 export type Arrival = { readonly message: Uint8Array } | { readonly end: End };
 
-/** `Uint8Array<ArrayBuffer>`, written so that TypeScript before 5.7 can read the package's declarations. */
-export type UnsharedBytes = ReturnType<Uint8Array["slice"]>;
-
 /** Builds a frame, copying the payload. */
-export function frame(payload: Uint8Array, flag = MESSAGE): UnsharedBytes {
+export function frame(payload: Uint8Array, flag = MESSAGE): Bytes {
   const bytes = new Uint8Array(HEADER_BYTES + payload.length);
   bytes[0] = flag;
   new DataView(bytes.buffer).setUint32(1, payload.length);
@@ -39,7 +37,7 @@ export function frame(payload: Uint8Array, flag = MESSAGE): UnsharedBytes {
 }
 
 /** Puts a head frame before a body. */
-export function withHead(fields: Fields, body: Uint8Array = new Uint8Array()): UnsharedBytes {
+export function withHead(fields: Fields, body: Uint8Array = new Uint8Array()): Bytes {
   const lines = Object.entries(fields).map(([name, value]) => `${name}:${value}\r\n`);
   const head = frame(new TextEncoder().encode(lines.join("")), HEAD);
   const bytes = new Uint8Array(head.length + body.length);
@@ -49,7 +47,7 @@ export function withHead(fields: Fields, body: Uint8Array = new Uint8Array()): U
 }
 
 /** Splits bytes into their head frame and the body after it. Returns `undefined` if they start with no valid head frame. */
-export function splitHead(bytes: UnsharedBytes): [Headers, UnsharedBytes] | undefined {
+export function splitHead(bytes: Bytes): [Headers, Bytes] | undefined {
   if (bytes[0] !== HEAD || bytes.length < HEADER_BYTES) return undefined;
   const end = HEADER_BYTES + new DataView(bytes.buffer, bytes.byteOffset).getUint32(1);
   if (end > Math.min(bytes.length, TRAILERS_BYTES_MAX)) return undefined;

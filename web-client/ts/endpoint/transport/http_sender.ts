@@ -1,7 +1,8 @@
 /** Sends a call with `fetch`. From another origin, it avoids the CORS preflight where it can (docs/decisions/0012). */
-import { type Fields, GRPC_WEB, type UnsharedBytes, withHead } from "./frames.js";
+import { type Fields, GRPC_WEB, withHead } from "./frames.js";
 import type { HttpSettings } from "./http_options.js";
 import { untimedFetch } from "./untimed_fetch.js";
+import type { Bytes } from "../../rules/util/bytes.js";
 
 /** Browsers send this type without a preflight, if the request has no other header. */
 const WITH_HEAD_FRAME = "text/plain; format=grpc-web";
@@ -34,11 +35,11 @@ export class HttpSender {
   }
 
   /** Posts a framed message. `fields` are the call's headers. */
-  async send(path: string, fields: Fields, body: UnsharedBytes, signal: AbortSignal): Promise<Response> {
+  async send(path: string, fields: Fields, body: Bytes, signal: AbortSignal): Promise<Response> {
     // Browsers refuse a `fetch` that is called as a method of another object.
     const { fetch: send = untimedFetch, credentials, headers: own } = this.#http;
     const redirect = own === undefined ? "follow" : "manual";
-    const post = (headers: Fields, bytes: UnsharedBytes) =>
+    const post = (headers: Fields, bytes: Bytes) =>
       send(this.#url + path, { method: "POST", headers, body: bytes, credentials, redirect, signal });
     const isFramed = Date.now() >= this.#framesFrom && body.length <= FRAMED_BYTES_MAX;
     if (isFramed) {

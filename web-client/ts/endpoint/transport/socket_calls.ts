@@ -2,7 +2,8 @@
  * An idle HTTP connection is closed after a few minutes, and a new one costs two round trips. So this sends unary calls on an
  * endpoint's open WebSocket (docs/decisions/0012). `crates/grpc-web/src/socket_calls.rs` has the server's side of the limits.
  */
-import { type Fields, GRPC_WEB, ROUTER_INSTANCE, splitHead, type UnsharedBytes, withHead } from "./frames.js";
+import { type Fields, GRPC_WEB, ROUTER_INSTANCE, splitHead, withHead } from "./frames.js";
+import type { Bytes } from "../../rules/util/bytes.js";
 
 /** Both are safe to repeat over HTTP. */
 const CARRIED = /(PublishService\/Publish|RegistryService\/Lookup)$/;
@@ -25,7 +26,7 @@ export interface SocketAnswer {
 export class SocketCalls {
   /** The Router instance of the socket's stream, once the server has greeted. */
   routerInstance: string | undefined;
-  readonly #send: (message: UnsharedBytes) => void;
+  readonly #send: (message: Bytes) => void;
   readonly #replace: () => void;
   /** An aborted call stays here until its answer, because the server still counts it. */
   readonly #running = new Map<string, (answer?: SocketAnswer) => void>();
@@ -33,7 +34,7 @@ export class SocketCalls {
   #lastId = 0;
   #replacement: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(send: (message: UnsharedBytes) => void, replace: () => void) {
+  constructor(send: (message: Bytes) => void, replace: () => void) {
     this.#send = send;
     this.#replace = replace;
   }
@@ -61,7 +62,7 @@ export class SocketCalls {
   }
 
   /** Takes the server's greeting or an answer. Returns `false` for any other message. */
-  receive(message: UnsharedBytes): boolean {
+  receive(message: Bytes): boolean {
     const [headers, body] = splitHead(message) ?? [];
     if (headers === undefined || body === undefined) return false;
     const id = headers.get("id");

@@ -1,5 +1,6 @@
 /** A signature covers bytes, so each value must have exactly one text. This file writes canonical JSON (RFC 8785). */
 import { LONE_SURROGATE } from "./encode.js";
+import type { Bytes } from "../util/bytes.js";
 
 /**
  * Whether a value has a canonical form, and at most `depthMax` levels of arrays and objects. `JSON.parse` also returns values
@@ -24,5 +25,4 @@ export function canonicalJson(value: unknown): string {
 }
 
 /** Returns {@link canonicalJson} in UTF-8. */
-export const canonicalBytes = (value: unknown): Uint8Array<ArrayBuffer> =>
-  new TextEncoder().encode(canonicalJson(value));
+export const canonicalBytes = (value: unknown): Bytes => new TextEncoder().encode(canonicalJson(value));

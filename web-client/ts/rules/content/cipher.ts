@@ -4,9 +4,7 @@
  * The cipher is AES-256-GCM with a nonce of zeros. That is safe only because `attach` draws a new key for every file.
  */
 import { fromBase64url, toBase64url } from "../util/base64url.js";
-
-/** Bytes as Web Crypto takes them: not in shared memory. */
-export type Bytes = Uint8Array<ArrayBuffer>;
+import type { Bytes } from "../util/bytes.js";
 
 /** A ciphertext is this much longer than its file. */
 export const TAG_BYTES = 16;

@@ -3,6 +3,7 @@ import { ConclaveError } from "../errors.js";
 import { describeError } from "../util/foreign_error.js";
 import { isMediaType } from "./fields.js";
 import type { FilePart } from "./read.js";
+import type { Bytes } from "../util/bytes.js";
 
 export const UNKNOWN_TYPE = "application/octet-stream";
 
@@ -12,7 +13,7 @@ export function labelOf(blob: Blob, name = (blob as Partial<File>).name || "file
 }
 
 /** Reads a file into memory. @throws {@link client!ConclaveError ConclaveError} `invalid-options` */
-export async function bytesOf(blob: Blob): Promise<Uint8Array<ArrayBuffer>> {
+export async function bytesOf(blob: Blob): Promise<Bytes> {
   try {
     return new Uint8Array(await blob.arrayBuffer());
   } catch (cause) {
