@@ -133,7 +133,7 @@ export {
 export { readBody } from "./rules/util/read_body.js";
 
 // Errors and the log.
-export { hasCode, invalidOptions } from "./rules/errors.js";
+export { ConclaveError, hasCode, invalidOptions } from "./rules/errors.js";
 export { createLog } from "./endpoint/log.js";
 export { errorFields, type Fields } from "./rules/log/line.js";
 export type { Log } from "./rules/log/log.js";
