@@ -6,7 +6,7 @@ import path from "node:path";
 import { test } from "node:test";
 import { root } from "../support/project.mjs";
 
-/** The code of the client, the agent and the command, without comments. */
+/** The code of the client, the approvals, the agent and the command, without comments. */
 const lines = ["web-client/ts", "apps/approvals/src", "apps/agent/src", "apps/cli"]
   .flatMap((folder) => fs.readdirSync(path.join(root, folder), { recursive: true }).map((name) => `${folder}/${name}`))
   .filter((file) => /\.(ts|m?js)$/.test(file) && !/\.test\.mjs$|node_modules|init\/template/.test(file))
@@ -47,14 +47,14 @@ const filesAboveWith = (pattern) => [
   ...new Set(
     placesWhere((text) => pattern.test(text))
       .filter((place) => /^(web-client\/ts\/app|apps\/approvals)\//.test(place))
-      .map((place) => path.basename(place).split(":")[0]),
+      .map((place) => place.split(":")[0]),
   ),
 ];
 
 test("above the endpoint, only the `PostWriter` sends, so `settled` and a sign-out overlook no sender", () => {
-  assert.deepEqual(filesAboveWith(/endpoint\.(send|sendOnce)\(/), ["writer.ts"]);
+  assert.deepEqual(filesAboveWith(/endpoint\.(send|sendOnce)\(/), ["web-client/ts/app/posts/writer.ts"]);
 });
 
 test("above the endpoint, only the `PostReader` reads the inbox", () => {
-  assert.deepEqual(filesAboveWith(/endpoint\.(inbox|messages)\(/), ["reader.ts"]);
+  assert.deepEqual(filesAboveWith(/endpoint\.(inbox|messages)\(/), ["web-client/ts/app/posts/reader.ts"]);
 });
