@@ -17,7 +17,7 @@ import { Outbox } from "./delivery/outbox.js";
 import { APPROVAL_LIMITS, type ApprovalLimits } from "./delivery/rules/limits.js";
 
 /** What a Durable Object adds to an asker. */
-export interface Hosting {
+export interface ObjectHosting {
   readonly keeper?: ReceiptKeeper;
   readonly budget?: Budget;
   /** Only a simulation passes others. */
@@ -38,7 +38,7 @@ export interface ApprovalParts extends AskerParts, ReceiverParts {
 const built = /* @__PURE__ */ new WeakMap<Endpoint, ApprovalParts>();
 
 /** Call it before anything else uses the endpoint for approvals. */
-export function buildApprovalParts(given: Endpoint, hosting: Hosting): ApprovalParts {
+export function buildApprovalParts(given: Endpoint, hosting: ObjectHosting): ApprovalParts {
   const { keeper, budget, onError, limits = APPROVAL_LIMITS } = hosting;
   const { endpoint, directory, reader, writer, signOut } = partsOf(given);
   const client = { endpoint, directory, reader, writer };

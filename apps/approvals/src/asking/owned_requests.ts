@@ -9,7 +9,7 @@ import { scan, timeIn } from "../tables/table.js";
 import type { Asker } from "./asker.js";
 import { tryToRead } from "./catching_up.js";
 import type { Filter } from "./filter.js";
-import type { Listing } from "./receipt_keeper.js";
+import type { ApprovalListing } from "./receipt_keeper.js";
 import { storeOutcome } from "./reconciler.js";
 import { type ApprovalResult, type AskedApproval, askedApprovalOf, resultOf, sourceOf } from "./result.js";
 import { type Asked, idsOf, INDEX } from "./rules/asked.js";
@@ -95,7 +95,7 @@ export async function findAs(
 }
 
 /** Lists the approvals of the owner `app` where no receipt store has them. */
-export async function* listOfValues(parts: AskingParts, filter: Filter): Listing {
+export async function* listOfValues(parts: AskingParts, filter: Filter): ApprovalListing {
   const { status, to, since, until } = filter;
   const index = status === "open" ? INDEX.open : to === undefined ? INDEX.all : INDEX.to(to);
   for await (const entry of scan(parts.endpoint, index, sortable(since))) {

@@ -11,7 +11,7 @@ import type { Asked } from "./rules/asked.js";
  * Approvals, each with its pagination cursor. One of another owner, status or addressee comes as `undefined`, so that the caller
  * can limit how many are read.
  */
-export type Listing = AsyncIterableIterator<[cursor: string, approval: AskedApproval | undefined]>;
+export type ApprovalListing = AsyncIterableIterator<[cursor: string, approval: AskedApproval | undefined]>;
 
 export interface ReceiptKeeper extends ResultSource {
   /** Returns the approval that has ended with this key, also if a former agent has asked. */
@@ -22,5 +22,5 @@ export interface ReceiptKeeper extends ResultSource {
   add(asked: Asked, store: () => Promise<Asked>): Promise<Asked>;
   find(owners: readonly Owner[], key: string): Promise<AskedApproval | undefined>;
   /** `after` is a cursor of an earlier listing. */
-  list(owners: readonly Owner[], filter: Filter, after?: string): Listing;
+  list(owners: readonly Owner[], filter: Filter, after?: string): ApprovalListing;
 }

@@ -12,7 +12,7 @@ import type { ApprovalLimits } from "../delivery/rules/limits.js";
 import type { Obstacle } from "../delivery/rules/mailbox.js";
 import { approvalContent } from "../statements/rules/format.js";
 import { deadlineOf } from "../statements/rules/times.js";
-import { type AddresseeState, addresseeState, type Progress } from "./rules/addressee.js";
+import { type AddresseeState, addresseeState, type DeviceProgress } from "./rules/addressee.js";
 import { type Asked, causerOf, decisionIn, idsOf, postKey, type Recipient } from "./rules/asked.js";
 import type { Stored } from "./rules/planner.js";
 import type { SentRequests } from "./sent_requests.js";
@@ -137,7 +137,7 @@ async function progressOf(
   { endpoint, directory }: SendingParts,
   asked: Asked,
   recipient: Recipient,
-): Promise<Progress | undefined> {
+): Promise<DeviceProgress | undefined> {
   // Nobody can answer an open request on a retired device, and its approval will not count.
   if (asked.ending === undefined && (await directory.findRetired(recipient.device))) return undefined;
   if (decisionIn(recipient) !== undefined) return "decided";

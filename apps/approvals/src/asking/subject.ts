@@ -25,7 +25,7 @@ const CONTENT_MAX = { bytes: CONTENT_BYTES_MAX, depth: 64 };
 const CONTEXT_BYTES = 200;
 
 /** A subject as it was signed or stored. */
-interface Shown {
+interface SubjectFields {
   readonly text: string;
   readonly input: JsonValue;
   readonly files: readonly FilePart[];
@@ -76,7 +76,7 @@ export class Subject {
     // This refuses most requests that are too large before their files are uploaded. Only the signed request has the exact size.
     requireFits([partOf("approval", { text, input, files })]);
     this.text = text;
-    this.input = (JSON.parse(encodeContent([{ input }])) as [Shown])[0].input;
+    this.input = (JSON.parse(encodeContent([{ input }])) as [SubjectFields])[0].input;
     this.#blobs = [...blobs];
   }
 
@@ -90,7 +90,7 @@ export class Subject {
    *
    * @throws {@link ConclaveError} `idempotency-conflict` if `earlier` is another subject.
    */
-  async requireSame(earlier: Shown): Promise<void> {
+  async requireSame(earlier: SubjectFields): Promise<void> {
     if (earlier.text !== this.text) throw conflict("another text");
     if (!isEqual(earlier.input, this.input)) throw conflict("another input");
     const files = [];

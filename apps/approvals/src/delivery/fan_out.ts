@@ -10,7 +10,7 @@ import { isExpired, type OutboxEntry, withDevices } from "./rules/entry.js";
 import type { ApprovalLimits } from "./rules/limits.js";
 import {
   chooseDevices,
-  type Found,
+  type ChosenDevices,
   hasFailed,
   isReviewDue,
   joinedIn,
@@ -28,7 +28,7 @@ export interface Lookup {
 }
 
 /** The result of a lookup. After a failure, it has the devices of an earlier one. */
-interface Answer extends Found {
+interface LookupResult extends ChosenDevices {
   /** Those of the devices that are not active. */
   readonly idle?: readonly AgentAddress[];
   readonly error?: unknown;
@@ -64,7 +64,7 @@ export class FanOut {
       ...unassigned.map(({ order }) => order),
       isReview ? this.#endpoint.clock.now() - LIST_AGE_MS_MAX : since,
     ];
-    const answer: Answer = isUser(to)
+    const answer: LookupResult = isUser(to)
       ? await this.#lookUp(to, mailbox, { since: Math.max(...times), heard })
       : { devices: [to] };
 
@@ -79,7 +79,7 @@ export class FanOut {
     return answer.lookup === "refused" ? answer.error : undefined;
   }
 
-  async #lookUp(user: UserAddress, mailbox: Mailbox, { since, heard }: Lookup): Promise<Answer> {
+  async #lookUp(user: UserAddress, mailbox: Mailbox, { since, heard }: Lookup): Promise<LookupResult> {
     const endpoint = this.#endpoint;
     const directory = this.#directory;
     try {
@@ -102,7 +102,7 @@ export class FanOut {
   }
 
   /** Also deletes an expired entry of any kind. */
-  #assign(entry: OutboxEntry, { devices, idle, error }: Answer, now: number): Promise<void> {
+  #assign(entry: OutboxEntry, { devices, idle, error }: LookupResult, now: number): Promise<void> {
     return this.#store.change(entry, (stored) => {
       if (isExpired(stored, now)) return undefined;
       if (stored.payload.kind !== "request") return stored;

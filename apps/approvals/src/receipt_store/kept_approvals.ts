@@ -10,7 +10,7 @@ import type { Party } from "@conclave/client/app";
 import { type AgentHost, canonicalJson, type ExtendedEndpoint, KeyedQueue, sortable } from "@conclave/client/extension";
 import type { Filter } from "../asking/filter.js";
 import { findAs } from "../asking/owned_requests.js";
-import type { ReceiptKeeper, Listing } from "../asking/receipt_keeper.js";
+import type { ReceiptKeeper, ApprovalListing } from "../asking/receipt_keeper.js";
 import { type AskedApproval, resultOf, termsOf } from "../asking/result.js";
 import type { AddresseeState } from "../asking/rules/addressee.js";
 import { type Asked, belongsTo, handingOver, idsOf } from "../asking/rules/asked.js";
@@ -48,7 +48,7 @@ export class KeptApprovals implements ReceiptKeeper {
     return row && this.#latest(owners, row, agent);
   }
 
-  async *list(owners: readonly Owner[], filter: Filter, after?: string): Listing {
+  async *list(owners: readonly Owner[], filter: Filter, after?: string): ApprovalListing {
     const agent = await this.#host.agent();
     const { status, to, since, until } = filter;
     const of = status === "open" && agent !== undefined ? { openBy: agent } : to && { to };

@@ -34,12 +34,12 @@ export interface DevicesState {
   retire(device: AgentAddress): Promise<void>;
 }
 
-type Listing = Omit<DevicesState, "retire">;
+type OwnDevices = Omit<DevicesState, "retire">;
 
-const UNKNOWN: Listing = { devices: undefined, error: undefined };
+const UNKNOWN: OwnDevices = { devices: undefined, error: undefined };
 
-function ownDevices(endpoint: Endpoint): Live<Listing> {
-  const read = (): Promise<Listing> =>
+function ownDevices(endpoint: Endpoint): Live<OwnDevices> {
+  const read = (): Promise<OwnDevices> =>
     listDevices(endpoint, endpoint.user, { maxAgeMs: MAX_AGE_MS }).then(
       (all) => ({ ...UNKNOWN, devices: all.map((one) => ({ ...one, isCurrent: one.agent === endpoint.address })) }),
       (error: Error) => ({ ...UNKNOWN, error }),

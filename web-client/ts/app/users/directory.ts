@@ -42,7 +42,7 @@ const retiredEntriesOf = (user: UserAddress, { devices }: DeviceList) =>
   new Map(devices.flatMap(({ agent, state }) => (state === "retired" ? [[RETIRED + agent, user]] : [])));
 
 /** Some devices, and whether the answer was as fresh as the caller wanted. */
-export interface Found {
+export interface FoundDevices {
   readonly devices: readonly Device[];
   readonly isFresh: boolean;
 }
@@ -92,7 +92,7 @@ export class Directory {
    * Returns a user's devices, from the values if they are younger than `maxAgeMs` and include `wanted`. After a failed lookup an
    * older answer will do, unless `maxAgeMs` is 0.
    */
-  async devices(user: UserAddress, maxAgeMs: number, wanted?: AgentAddress): Promise<Found> {
+  async devices(user: UserAddress, maxAgeMs: number, wanted?: AgentAddress): Promise<FoundDevices> {
     const stored = await this.#values.get<DeviceList>(listKey(user));
     const found = (list: DeviceList, isFresh: boolean) => ({ devices: devicesOf(list, user, this.asks), isFresh });
     // Retiring is final, so no answer can change it.

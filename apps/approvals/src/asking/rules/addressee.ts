@@ -20,14 +20,14 @@ export type AddresseeState = { readonly address: Party } & (
 );
 
 /** The furthest step that a request has taken towards one device. */
-export type Progress = "decided" | "stored" | "sent";
+export type DeviceProgress = "decided" | "stored" | "sent";
 
-const FURTHEST_FIRST: readonly Progress[] = ["decided", "stored", "sent"];
+const FURTHEST_FIRST: readonly DeviceProgress[] = ["decided", "stored", "sent"];
 
 /** `obstacle` is what keeps an open request from the addressee, or `ended`. */
 export function addresseeState(
   address: Party,
-  devices: readonly (Progress | undefined)[],
+  devices: readonly (DeviceProgress | undefined)[],
   obstacle: Obstacle | "ended",
 ): AddresseeState {
   const state = FURTHEST_FIRST.find((progress) => devices.includes(progress));

@@ -21,7 +21,7 @@ export const PATIENCE_MS = 10_000;
 const POLL_MS = { shortest: 25, longest: 1_000 };
 
 /** What a device knows at one moment. */
-export interface Progress {
+export interface CatchUpFacts {
   readonly connection: Pick<ConnectionEvent, "state" | "since">;
   /** How many posts the endpoint has, and the list has not. */
   readonly untaken: number;
@@ -51,12 +51,12 @@ export class CatchUpState {
   }
 
   /** Whether `isExpecting` can matter to the next update. It costs queries, so the caller may otherwise pass `false`. */
-  isUnsettled({ since }: Progress["connection"]): boolean {
+  isUnsettled({ since }: CatchUpFacts["connection"]): boolean {
     return this.#run !== undefined || since !== this.#connectionSince;
   }
 
   /** Returns whether the list is catching up. `now` is in milliseconds, on a monotonic clock. */
-  update({ connection, untaken, isExpecting, backlogs }: Progress, now: number): boolean {
+  update({ connection, untaken, isExpecting, backlogs }: CatchUpFacts, now: number): boolean {
     const isOnline = connection.state === "online";
     const isUnsettled = this.isUnsettled(connection) || untaken >= BURST;
     const run = this.#run ?? { beganAt: now, progressAt: now };
@@ -81,7 +81,7 @@ export class CatchUpState {
   }
 
   /** Returns whether a backlog has changed. */
-  #follow(backlogs: Progress["backlogs"]): boolean {
+  #follow(backlogs: CatchUpFacts["backlogs"]): boolean {
     const known = this.#backlogs;
     let hasMoved = false;
     this.#backlogs = new Map();

@@ -44,17 +44,17 @@ export const newMailbox = (to: Party, box: string): Mailbox => ({
 const nextMidnight = (now: number): number => (Math.floor(now / DAY_MS) + 1) * DAY_MS;
 
 /** The result of a lookup. */
-export type Found = Pick<Mailbox, "devices" | "lookup">;
+export type ChosenDevices = Pick<Mailbox, "devices" | "lookup">;
 
 /** The devices that are newly chosen. They may lack older requests. */
-export const joinedIn = (found: Found, before: Found): AgentAddress[] =>
+export const joinedIn = (found: ChosenDevices, before: ChosenDevices): AgentAddress[] =>
   found.devices.filter((device) => !before.devices.includes(device));
 
 /**
  * Chooses the devices that get new requests: the active ones, and the idle ones that have not stopped answering.
  * `answering` has the devices that were chosen before, and those that have just been heard.
  */
-export function chooseDevices(listed: readonly Device[], answering: readonly AgentAddress[]): Found {
+export function chooseDevices(listed: readonly Device[], answering: readonly AgentAddress[]): ChosenDevices {
   const inUse = listed.filter(({ state }) => state !== "retired");
   const open = inUse.filter(
     ({ agent, state }) => state === "active" || (state === "idle" && answering.includes(agent)),
@@ -66,10 +66,10 @@ export function chooseDevices(listed: readonly Device[], answering: readonly Age
 }
 
 /** Whether a lookup has failed. Requests that were made since may lack their devices. */
-export const hasFailed = ({ lookup }: Found): boolean => lookup === "network" || lookup === "refused";
+export const hasFailed = ({ lookup }: ChosenDevices): boolean => lookup === "network" || lookup === "refused";
 
 /** Records a lookup. A device that has joined is `pending`, so its entries are posted also after a crash. */
-export function withLookup(mailbox: Mailbox, found: Found, now: number): Mailbox {
+export function withLookup(mailbox: Mailbox, found: ChosenDevices, now: number): Mailbox {
   const { devices, lookup } = found;
   const joined = joinedIn(found, mailbox);
   const waits = { ...mailbox.waits, ...Object.fromEntries(joined.map((device) => [device, "pending" as const])) };
