@@ -1,4 +1,4 @@
-/** The calls that statements and receipts need: the agent's signature, the Registry's timestamp, and the check of a signature. */
+/** A package on top signs statements of its own, and needs three calls for them: the agent's signature, the Registry's timestamp, and the check of a signature. */
 import { timestampOf } from "./history/ending.js";
 import type { EndpointClient } from "./tabs/endpoint_client.js";
 

@@ -77,7 +77,7 @@ export interface ApprovalResult extends ApprovalTerms {
    */
   readonly wasStored: boolean;
   /**
-   * Returns the file that `verifyApproval` checks. Without an answer of the Registry, it has no date. An `AgentObject` returns the
+   * Returns the file that `verifyApproval` checks. Without an answer of the Registry, it has no date. An `ApprovalAgent` returns the
    * file that it has stored, with the date of the outcome. Any other asker gets today's date, so it should save the file at once.
    *
    * @throws {@link client!ConclaveError ConclaveError}
@@ -87,7 +87,7 @@ export interface ApprovalResult extends ApprovalTerms {
 
 /** An approval that this endpoint has asked for, as it stands now. */
 export interface AskedApproval extends ApprovalTerms {
-  /** It is `lost` if a former agent of an `AgentObject` has left it open. Nobody knows then how it has ended. Repeat the request to ask again. */
+  /** It is `lost` if a former agent of an `ApprovalAgent` has left it open. Nobody knows then how it has ended. Repeat the request to ask again. */
   readonly status: "open" | ApprovalOutcome | "lost";
   /** While it is open, the decisions so far, one for each device. They may still turn out not to count. Then those that counted. */
   readonly decisions: readonly ApprovalDecision[];

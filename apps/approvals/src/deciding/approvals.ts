@@ -40,8 +40,8 @@ const checkOptions = /* @__PURE__ */ optionCheck<ApprovalsOptions>({ from: true,
  * list.subscribe(() => render(list.get().requests));
  * ```
  *
- * @throws {@link client!ConclaveError ConclaveError} `invalid-options`, or `unimplemented` in an `AgentObject`, which rejects
- * the requests that it gets.
+ * @throws {@link client!ConclaveError ConclaveError} `invalid-options`, or `unimplemented` in an `AgentObject`, which decides
+ * no approvals.
  */
 export function approvals(endpoint: Endpoint, options: ApprovalsOptions = {}): Approvals {
   checkOptions(options);

@@ -1,5 +1,5 @@
 /**
- * Builds everything that an `ApprovalAgent` has beyond an `AgentObject`, and connects it to that class. Start at `open`.
+ * An `AgentObject` knows nothing of approvals. This extension builds all that an `ApprovalAgent` has beyond it. Start at `open`.
  *
  * The receipt store and the HTTP API answer while the agent sleeps, so they are built once. All other parts need the endpoint, and
  * are built at each opening. Nothing here needs Cloudflare's runtime, so a simulation can run the same wiring.

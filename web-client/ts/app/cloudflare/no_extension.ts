@@ -1,8 +1,8 @@
 /**
- * The extension of a plain `AgentObject`. It adds no work, but it protects an app that has upgraded and kept its base class.
+ * Up to 0.4, every `AgentObject` could ask for approvals. If an app upgrades and keeps that base class, its object would acknowledge
+ * decisions that nobody counts, and an erasure would miss its receipts.
  *
- * Up to 0.4, every `AgentObject` could ask for approvals. Without `ApprovalAgent`, such an object would acknowledge decisions that nobody
- * counts, and an erasure would miss its receipts. So it refuses to open. Its posts wait, and nothing is lost.
+ * This is the extension of a plain `AgentObject`. It adds no work, but refuses to open such an object. Its posts wait, and nothing is lost.
  */
 import type { ObjectStorage } from "../../endpoint/index.js";
 import { ConclaveError } from "../../rules/errors.js";

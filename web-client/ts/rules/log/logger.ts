@@ -5,7 +5,7 @@
  * nothing.
  *
  * Each call gets one line: a fixed message, and then `name=value` pairs with ids and reasons. A line has no content of a post, no
- * private key, no topic's secret and no token. The ids include users' addresses, and the keys that you give to approvals.
+ * private key, no topic's secret and no token. The ids include users' addresses. A package on top adds its own ids.
  *
  * @example
  * ```ts
@@ -14,7 +14,7 @@
  * ```
  */
 export interface Logger {
-  /** Each step of a post or an approval, each ignored message, and each failed call over the network. */
+  /** Each step of a post, each ignored message, and each failed call over the network. */
   debug?(line: string): void;
   /** The endpoint opens, connects, waits for somebody, or closes. */
   info?(line: string): void;

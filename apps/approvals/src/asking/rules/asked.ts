@@ -16,7 +16,7 @@ import type { Due } from "../../tables/rules/due.js";
 
 const HAND_OVER_RETRY_MS = { first: 10_000, longest: DAY_MS };
 
-/** One approval. Its key must stay used, so it is deleted only when an `AgentObject`'s receipt store has it. */
+/** One approval. Its key must stay used, so it is deleted only when an `ApprovalAgent`'s receipt store has it. */
 export interface Asked {
   readonly request: Checked<RequestPayload>;
   /** The request's files, with their addresses and keys. */
@@ -28,7 +28,7 @@ export interface Asked {
   readonly ending?: Ending;
   /** The next scheduled pass. Absent once the outbox has the outcome. */
   readonly pass?: Due | undefined;
-  /** Present from the end until an `AgentObject` has handed the result to its owner. */
+  /** Present from the end until an `ApprovalAgent` has handed the result to its owner. */
   readonly handOver?: Due | undefined;
 }
 
@@ -135,7 +135,7 @@ export const partyAt = (sortKey: string): string => decodeURIComponent(sortKey.s
 const entriesOf = ({ request }: Asked, index: string, time: number | undefined, mark = ""): string[] =>
   time === undefined ? [] : [`${index}${sortable(time)}/${request.hash}${mark}`];
 
-/** The entries by which `listApprovals` finds an ended approval. An `AgentObject` has its receipt store for that. */
+/** The entries by which `listApprovals` finds an ended approval. An `ApprovalAgent` has its receipt store for that. */
 export const listIndexesOf = (asked: Asked): string[] =>
   [INDEX.all, ...asked.request.statement.payload.to.map(INDEX.to)].flatMap((index) =>
     entriesOf(asked, index, timeOf(asked.request)),

@@ -53,11 +53,11 @@ export function storeFor(lineage: Lineage | undefined, name: string, formerly: r
   if (current !== undefined && !formerly.includes(current.name))
     throw refusal(
       `this object's agent is ${current.name}, not ${name}. If that is a mistake, put the name back. To start a successor, which ` +
-        `cannot be undone and loses the open requests, add \`formerly: ["${current.name}"]\` to its options`,
+        `cannot be undone and loses its unfinished work, add \`formerly: ["${current.name}"]\` to its options`,
     );
   if (formerly.length === 0) return { name, prefix: "" };
   if (lineage === undefined)
-    throw refusal("the receipts are still in the agent's store: run this release once without `formerly`");
+    throw refusal("an earlier release has written this object: run this release once without `formerly`");
   return { name, prefix: `${name}/` };
 }
 
@@ -91,6 +91,6 @@ export const nameTaken = (name: string, cause: unknown): ConclaveError =>
     "name-taken",
     `the name ${name} belongs to a key that this object does not have. If you have changed the name in \`getByName\`, change it back. ` +
       `If the storage was lost, suspend that name, and start a successor: return a new \`name\` from \`options\`, with "${name}" and all ` +
-      "earlier names in `formerly`. Then restore the receipts from a backup",
+      "earlier names in `formerly`. If the object kept receipts, then restore them from a backup",
     { cause },
   );
