@@ -10,7 +10,7 @@ import { type Asked, causerOf, idsOf, INDEX } from "./rules/asked.js";
 /** How many requests one call ends. */
 const AT_ONCE = 32;
 
-/** How long a call waits until the results of her requests are handed over, and how often it looks. */
+/** How long a call waits until `onApproval` or the HTTP API has the results of her requests, and how often it looks. */
 const HAND_OVER_MS = { most: 20_000, poll: 100 };
 
 /** A team's request goes on without her, unless she has caused it. */

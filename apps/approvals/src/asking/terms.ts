@@ -120,7 +120,7 @@ function parseEditable(editable: unknown, input: unknown, need: number): Approva
   return Object.keys(editable).length === 0 ? null : (structuredClone(editable) as ApprovalOptions["editable"]);
 }
 
-/** @throws `idempotency-conflict` if another owner has used the key. */
+/** @throws `idempotency-conflict` if the agent's own code and a caller over HTTP use the same key. */
 export function requireOwner(asked: Pick<Asked, "owner">, owner: Owner): void {
   if (!belongsTo(asked, owner))
     throw conflict(asked.owner === "http" ? "a request that came over HTTP" : "a request of the agent's own code");

@@ -2,7 +2,7 @@
  * An `AgentObject` knows nothing of approvals. This extension builds all that an `ApprovalAgent` has beyond it. Start at `open`.
  *
  * The receipt store and the HTTP API answer while the agent sleeps, so they are built once. All other parts need the endpoint, and
- * are built at each opening. Nothing here needs Cloudflare's runtime, so a simulation can run the same wiring.
+ * are built each time the agent wakes. Nothing here needs Cloudflare's runtime, so a simulation can run the same wiring.
  */
 import type { UserAddress } from "@conclave/client";
 import type { Reply } from "@conclave/client/app";
@@ -32,7 +32,7 @@ export interface ApprovalApp {
   approvalCallback(): ApprovalCallback | undefined;
 }
 
-/** The approvals during one opening of the agent. */
+/** The parts that exist only while the agent is awake. */
 export interface OpenApprovals extends OpenExtension, Pick<Opening, "former"> {
   readonly parts: ApprovalParts;
   readonly listing: ListingCheck;

@@ -1,6 +1,7 @@
 /**
  * Receipts must outlive the agent that has asked, so an `ApprovalAgent` has two stores. The endpoint's values have a request until its
- * result is handed over. The receipt store has it from the start, and for ever. This class keeps the two in step.
+ * result is *handed over*, which means that `onApproval` or the HTTP API has finished with it. The receipt store has it from the start,
+ * and for ever. This class keeps the two in step.
  *
  * Every read goes to the receipt store first, and opens the agent only for a request that is still open. Start at `find`, and then
  * at `keepReceipt`.

@@ -40,7 +40,7 @@ export interface Row {
   readonly to: readonly Party[];
   readonly owner: Owner | undefined;
   readonly files: readonly FilePart[];
-  /** How far the request had come at its hand-over. A backup does not have it. */
+  /** How far the request had come when its owner got the result. A backup does not have it. */
   readonly addressees?: readonly AddresseeState[] | undefined;
   /** The receipt, or the signed request as JSON if the stage has no receipt. */
   readonly text: string;
@@ -102,7 +102,7 @@ export class ReceiptStore {
     return this.#query<Columns>(statement, stage, limit).map(rowOf);
   }
 
-  /** The rows that another agent than `agent` has left open, or has not handed over. */
+  /** The rows that another agent than `agent` has left open, or whose results it has not given to their owners. */
   abandoned(agent: AgentAddress, limit: number): Row[] {
     const others = "SELECT * FROM conclave_receipts WHERE stage <> 'done' AND stage IN ('open', 'ended') AND asker";
     // Two ranges of the index, so that the agent's own open requests are not read.

@@ -1,6 +1,8 @@
 /**
- * An approval has three forms: the asker's record, a row of the receipt store, and an entry of a backup. This file converts between them.
- * The statements in a row were verified before it was written.
+ * A receipt must outlive its agent and its server, so an approval is stored in three forms: an `Asked` in the agent's own store, a `Row`
+ * in the receipt store, and a `ReceiptEntry` in a backup. This file converts between them.
+ *
+ * It verifies no signature: the statements in a row were verified before it was written.
  */
 import { ConclaveError } from "@conclave/client";
 import { type Payload, type RequestPayload, sortable, type Statement, toBase64url } from "@conclave/client/extension";
@@ -12,6 +14,7 @@ import { timeOf } from "../statements/rules/times.js";
 import type { Row } from "./receipt_store.js";
 import { hasReceipt, isHandedOver, stageOf } from "./rules/stage.js";
 
+/** The key by which rows are sorted. */
 export const positionOf = (request: Checked<RequestPayload>): string => `${sortable(timeOf(request))}/${request.hash}`;
 
 /** The row of a request, while it has no receipt. */
@@ -22,14 +25,16 @@ export function openRow({ request, files, owner }: Pick<Asked, "request" | "file
   return { key, position, stage: "open", asker: request.agent, to, owner, files, text };
 }
 
-/** Only for a row that has one. */
+/** Call it only for a row whose stage has a receipt. */
 export const receiptIn = ({ text }: Row): Receipt => JSON.parse(text) as Receipt;
 
+/** The row after its result has been *handed over*: `onApproval` or the HTTP API has finished with it. */
 export const handedOver = (row: Row): Row => ({
   ...row,
   stage: stageOf({ isHandedOver: true, isDated: receiptIn(row).timestamp !== null }),
 });
 
+/** Adds a stored statement's hash and signer. */
 async function checked<Said extends Payload>(statement: Statement<Said>): Promise<Checked<Said>> {
   const signer = claimsOf(statement.card);
   if (signer === undefined) throw new ConclaveError("corrupt", "the receipt store has a damaged card");
@@ -52,7 +57,7 @@ export function entryOf({ stage, text, files, owner }: Row): ReceiptEntry {
     : { request: JSON.parse(text) as Statement<RequestPayload>, files, owner };
 }
 
-/** All that stays of an erased approval. Its key could name its user. */
+/** Only this hash stays of an erased approval, because the key itself could name a user. */
 export async function hashOfKey(key: string): Promise<string> {
   return toBase64url(new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(key))));
 }

@@ -1,6 +1,10 @@
 /**
- * Some rows of the receipt store are unfinished, and no post will come to finish them. This background job reports those that a former
- * agent has left, and adds the dates that the Registry could not give at first. Start at `slice`.
+ * Two kinds of rows in the receipt store are unfinished, and no post will come to finish them. So this background job does, a few rows
+ * at a time. Start at `slice`.
+ *
+ * - An agent that has lost its key is replaced by a *successor* in the same object. The rows that this *former* agent has left open,
+ *   or whose results it has not given to the app, are reported once.
+ * - A receipt has no timestamp if the Registry could not be reached when its approval ended. The job asks for one again.
  */
 import { ConclaveError } from "@conclave/client";
 import { type ExtendedEndpoint, type Fields, HOUR_MS, type SlicedJob } from "@conclave/client/extension";
@@ -14,11 +18,11 @@ const ROWS_MAX = 32;
 
 export interface UpkeepHandlers {
   onError(error: unknown, ids?: Fields): void;
-  /** Called for a request that came over HTTP, whose caller a former agent has not told. */
+  /** Called for a former agent's request that came over HTTP. Its caller may still wait for the result. */
   onLostOverHttp(key: string): void;
 }
 
-/** One instance serves one opening of the agent. */
+/** The agent makes a new instance each time it wakes. */
 export class ReceiptUpkeep implements SlicedJob {
   readonly #endpoint: ExtendedEndpoint;
   readonly #kept: KeptApprovals;
@@ -26,6 +30,7 @@ export class ReceiptUpkeep implements SlicedJob {
   readonly #store: ReceiptStore;
   /** No slice runs before this time, because one has failed. */
   #pausedUntil = 0;
+  /** The Registry is not asked before this time, because it has failed to give a timestamp. */
   #datingPausedUntil = 0;
 
   constructor(store: ReceiptStore, endpoint: ExtendedEndpoint, kept: KeptApprovals, handlers: UpkeepHandlers) {

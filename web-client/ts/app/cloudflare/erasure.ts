@@ -1,6 +1,7 @@
 /**
  * A user can demand that her data is deleted, and an `AgentObject` has some: her conversations, her list of devices, her budget, and
- * whatever a former agent has stored. `conclave operate erase-user` retires her devices, and then calls `eraseUser` until it is done.
+ * the store of any former agent, which a successor has replaced. `conclave operate erase-user` retires her devices, and then calls
+ * `eraseUser` until it is done.
  *
  * A call has limited CPU time, so it erases only a part. Every step is safe to repeat.
  */

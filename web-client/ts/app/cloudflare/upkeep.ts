@@ -1,6 +1,6 @@
 /**
- * A Durable Object's storage is limited, and nobody watches it. So this job deletes the stores of former agents when their time is
- * over, and tells the app while there is still room that the object is filling up.
+ * A Durable Object's storage is limited, and nobody watches it. So this job deletes the store of a former agent, which a successor
+ * has replaced, when `rules/succession.ts` says so. It also warns the app that the object is filling up, while there is still room.
  */
 import type { Clock, ObjectStorage } from "../../endpoint/index.js";
 import { fillingUp, reportDueAt } from "../../rules/object/capacity.js";
@@ -10,7 +10,7 @@ import { StoredLineage } from "./lineage.js";
 
 const REPORTED_KEY = "conclave.filling";
 
-/** One instance serves one opening of the agent. */
+/** The agent makes a new instance each time it wakes. */
 export class Upkeep implements SlicedJob {
   readonly #storage: ObjectStorage;
   readonly #clock: Clock;

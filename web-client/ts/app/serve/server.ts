@@ -71,6 +71,7 @@ interface Work extends Job {
   ending?: { readonly acknowledge: () => Promise<void>; readonly replier?: Replier };
 }
 
+/** After `hold`, a message is checked again soon. `hold-for-device` waits for a device to be accepted or to answer, which may take days. */
 type Next = Step | "hold" | "hold-for-device" | "done";
 
 export class Server {

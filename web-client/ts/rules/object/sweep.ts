@@ -1,14 +1,16 @@
 /**
- * A webhook can be lost, and loading every conversation to find out would cost too much. This rule decides from a topic's newest envelope
- * whether an unloaded conversation has unread ones. Does no I/O.
+ * An agent in a Durable Object sleeps until a webhook wakes it, and a webhook can be lost. Loading every conversation to find out would
+ * cost too much. So a periodic *sweep* fetches only each topic's newest envelope, and this rule decides from that whether the
+ * conversation must be loaded. Does no I/O.
  */
 
 /** How far a topic was read. */
 export interface ReadSoFar {
-  /** The id of the last envelope that was read, in decimal digits; `null` if it is from another Router instance. */
+  /** The id of the last envelope that was read, in decimal digits; `null` if it is from another Router instance, as after a restore. */
   readonly readTo: string | null;
   /** When it was last read to its end. */
   readonly readMs: number;
+  /** Whether the conversation then waited for a member. */
   readonly isUnfinished: boolean;
   /** Whether a load would read the topic. That of a blocked conversation, or of one that waits to be accepted, is not read. */
   readonly isRead: boolean;

@@ -11,12 +11,13 @@
  * - `ended`: it has its receipt, and its owner has not finished with the result.
  * - `undated`: the owner has finished, and the receipt waits for the Registry's date.
  * - `done`: its bytes never change again.
- * - `lost`: a former agent has left it open, and that has been reported.
+ * - `lost`: an agent has left it open and was replaced by a successor, and that has been reported.
  */
 export type Stage = "open" | "ended" | "undated" | "done" | "lost";
 
 export const hasReceipt = (stage: Stage): boolean => stage !== "open" && stage !== "lost";
 
+/** Whether the owner, which is `onApproval` or the HTTP API, has finished with the result. */
 export const isHandedOver = (stage: Stage): boolean => stage === "undated" || stage === "done";
 
 /** The stage of an entry that has a receipt. */
