@@ -67,7 +67,6 @@ export class ObjectApprovals implements AgentExtension {
     const budget = new PostBudget(opening.budget);
     const parts = buildApprovalParts(opening.endpoint, { keeper: kept, budget, onError, limits: this.#limits });
     const { endpoint } = parts;
-    // The values can have approvals that the receipt store lacks: from an earlier release, or from the time as a plain `AgentObject`.
     if (isUpgrade || !this.#store.exists) await kept.adoptAll(parts);
 
     const onHttpResult = (key: string) => http.ended(key);

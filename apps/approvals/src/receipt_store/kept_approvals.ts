@@ -1,7 +1,7 @@
 /**
- * Receipts must outlive the agent that has asked, so an `ApprovalAgent` has two stores. The endpoint's values have a request until its
- * result is *handed over*, which means that `onApproval` or the HTTP API has finished with it. The receipt store has it from the start,
- * and for ever. This class keeps the two in step.
+ * Receipts must outlive the agent that has asked, so an `ApprovalAgent` has two stores. The endpoint's own key-value store, its *values*,
+ * has a request until its result is *handed over*: until `onApproval` or the HTTP API has finished with it. The receipt store has the
+ * request from the start, and for ever. This class keeps the two in step.
  *
  * Every read goes to the receipt store first, and opens the agent only for a request that is still open. Start at `find`, and then
  * at `keepReceipt`.
@@ -173,7 +173,7 @@ export class KeptApprovals implements ReceiptKeeper {
     });
   }
 
-  /** Records that the owner has finished with a result. Deletes the approval's values, unless a pass is still due. */
+  /** Records that the owner has finished with a result. Deletes the approval's values, unless the reconciler still has work for it. */
   async handedOver(parts: ApprovalParts, asked: Asked): Promise<void> {
     const addressees = await addresseesIn(parts, asked);
     const row = this.#rowOf(asked);
@@ -181,7 +181,10 @@ export class KeptApprovals implements ReceiptKeeper {
     if (asked.pass === undefined) await parts.sentRequests.remove(asked);
   }
 
-  /** Takes over the approvals that only the values have. After a crash it goes on. */
+  /**
+   * Copies into the receipt store the approvals that only the values have: those of an earlier release, or from the agent's time as a
+   * plain `AgentObject`. Safe to repeat.
+   */
   async adoptAll(parts: ApprovalParts): Promise<void> {
     const { endpoint, sentRequests } = parts;
     for await (const asked of sentRequests.all()) {

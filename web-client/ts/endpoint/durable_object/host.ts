@@ -1,4 +1,7 @@
-/** The host in a Durable Object. The platform runs one instance of an object, and that opens one endpoint at a time: no lock is needed. */
+/**
+ * Each platform stores data and takes locks in its own way, and a `Host` hides that. This is the one for a Durable Object. It needs no
+ * lock: the platform runs one instance of an object, and that opens one endpoint at a time.
+ */
 import { OBJECT_FILE_BYTES_MAX } from "../../rules/content/fields.js";
 import { NEARLY_FULL_BYTES, QUOTA_BYTES } from "../../rules/object/capacity.js";
 import type { Host } from "../host/host.js";

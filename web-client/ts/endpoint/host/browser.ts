@@ -1,4 +1,7 @@
-/** The host in a page or a worker: IndexedDB, Web Locks and broadcast channels. */
+/**
+ * Each platform stores data and takes locks in its own way, and a `Host` hides that. This is the one for a page or a worker: IndexedDB,
+ * Web Locks and broadcast channels.
+ */
 import { acquireLock, onReleased, storeLockName, withStoreLock } from "./lock.js";
 import { onSuspend } from "./page_lifecycle.js";
 import { requireStorage } from "./environment.js";

@@ -1,4 +1,7 @@
-/** The host in Node, Bun and Deno. The name of a store is `file:` and its absolute path. */
+/**
+ * Each platform stores data and takes locks in its own way, and a `Host` hides that. This is the one for Node, Bun and Deno. The name of
+ * a store is `file:` and its absolute path.
+ */
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import fs from "node:fs";

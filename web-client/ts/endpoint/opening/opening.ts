@@ -1,4 +1,7 @@
-/** Checks the options of `Endpoint.open`, finds the store, and joins or becomes its owner. */
+/**
+ * When an app calls `Endpoint.open`, another tab may already run the engine for that store, as its *owner*. So this checks the options,
+ * finds the store, and then attaches to the owner or becomes it.
+ */
 import { settlementOf } from "../../rules/util/settlement.js";
 import { createLog } from "../log.js";
 import { loadCore } from "../module/core.js";

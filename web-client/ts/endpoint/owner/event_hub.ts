@@ -1,4 +1,7 @@
-/** Receives the wasm module's callbacks, which `src/observer.rs` declares, and passes its events to the tabs and the log. */
+/**
+ * The engine runs in one tab, but every tab and the log must learn what happens in it. This receives the wasm module's callbacks, which
+ * `src/observer.rs` declares, and passes their events on.
+ */
 import type { ConnectionEvent, StoreChange } from "../../rules/events.js";
 import { withoutQuotation } from "../../rules/log/line.js";
 import type { Log } from "../../rules/log/log.js";

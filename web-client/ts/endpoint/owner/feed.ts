@@ -1,5 +1,5 @@
 /**
- * Reads an endpoint's topics for the wasm module; `src/transport/feed.rs` is the other side.
+ * The wasm module has no network of its own, so this reads the endpoint's topics for it. `src/transport/feed.rs` is the other side.
  *
  * It adds two rules to `TopicReader`. Positions are valid in one Router instance only: when the instance changes, every topic is
  * read again from its start. And a topic whose queue is full leaves the subscription until the engine has emptied that queue, so

@@ -1,5 +1,6 @@
 /**
- * Runs an endpoint in this page or worker: opens the wasm module and passes the tabs' calls to it. Start at `OPERATIONS`.
+ * Only one of a store's tabs, the *owner*, runs the engine. This is the endpoint in that page or worker: it opens the wasm module, and
+ * passes the calls of all tabs to it. Start at `OPERATIONS`.
  */
 import { remoteLogger } from "../../rules/log/logger.js";
 import { settlementOf } from "../../rules/util/settlement.js";

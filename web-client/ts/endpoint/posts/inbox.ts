@@ -1,4 +1,7 @@
-/** Reads unacknowledged messages without taking the endpoint's one subscription. */
+/**
+ * Only one loop may read `Endpoint.messages`, but other code also needs to see the unacknowledged messages. `Endpoint.inbox` reads them
+ * by their `sequence`, so any number of readers can do that, and none takes a message from that loop.
+ */
 import { invalidOptions } from "../../rules/errors.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { AgentAddress, Delivery } from "../../rules/types.js";

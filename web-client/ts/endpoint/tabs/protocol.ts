@@ -1,5 +1,6 @@
 /**
- * The messages between the tabs of one store, and their parser.
+ * Only one of a store's tabs, the *owner*, runs the engine, and the others must reach it. These are the messages between the tabs, and
+ * their parser.
  *
  * The store's channel carries `hello` (a tab looks for the owner) and `owner` (the owner's state). Each tab also has its own
  * channel to the owner, which starts with `welcome`. There the tab sends `call`, `abort` and `bye`, and the owner sends

@@ -1,4 +1,8 @@
-/** Sends a tab's calls to one owner of the store, and matches the responses. The owner may be the same tab. */
+/**
+ * Several tabs can open one store, but only one of them, the *owner*, runs the engine. So every call of an endpoint is a remote procedure
+ * call, also in the owner's own tab. This sends a tab's calls to one owner, and matches the responses. Each new owner gets a new
+ * instance.
+ */
 import type { Level } from "../../rules/log/logger.js";
 import { fromCore } from "../module/core_errors.js";
 import { Deferred } from "../../rules/util/deferred.js";

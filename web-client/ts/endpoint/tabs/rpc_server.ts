@@ -1,4 +1,7 @@
-/** Runs the calls of all tabs in the tab that owns the store. The owner's own calls take the same path. */
+/**
+ * Several tabs can open one store, but only one of them, the *owner*, runs the engine. This runs the calls of all tabs there, and the
+ * owner's own calls take the same path. `rpc_client.ts` is the other side.
+ */
 import { toCore } from "../module/core_errors.js";
 import type { LocalEndpoint } from "../owner/local_endpoint.js";
 import { OWNER_ENDED } from "../owner/messages.js";

@@ -1,4 +1,7 @@
-/** A tab's subscription to deliveries. It survives changes of owner without losing or repeating a delivery. */
+/**
+ * The tab that runs the engine, the store's *owner*, can close while another tab reads messages. So a tab's subscription to deliveries
+ * continues with the next owner, and neither loses nor repeats a delivery.
+ */
 import { abortable } from "../../rules/util/abort.js";
 import type { RawDelivery } from "../owner/messages.js";
 import type { Subscription } from "./endpoint_client.js";
