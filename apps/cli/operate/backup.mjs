@@ -105,7 +105,7 @@ export function report(/** @type {Manifest} */ manifest, /** @type {string} */ h
   const lines = [
     headline,
     state === "absent"
-      ? "The backup has no receipts. Only an agent whose `routeApprovals` has an `authenticateOperator` can give them."
+      ? "The backup has no receipts. If your app asks for approvals, call `routeApprovals` with an `authenticateOperator`."
       : `Receipts${whose} in its folder ${RECEIPTS}/: ${receipts.toLocaleString("en")}`,
     ...(state === "whole" && entries === 0 ? [NO_ENTRIES] : []),
     "Not in the backup: agents' keys and conversations, other agents' receipts, your app's own rows, your settings and secrets.",
