@@ -16,7 +16,7 @@ const OVERHEAD_BYTES = 1024;
 export interface FeedEnvelope {
   /** The number given to `Feed.watch` for its topic. */
   readonly reading: bigint;
-  /** The Router instance that `sequenceId` belongs to. */
+  /** The id of the backend that `sequenceId` belongs to. A restore from a backup changes it. */
   readonly instance: string;
   readonly sequenceId: bigint;
   readonly serverNs: bigint;

@@ -40,11 +40,12 @@ export interface Call {
 
 /** The transport that is passed to the wasm module. */
 export class CoreTransport {
-  /** Its calls carry the agent's proof. */
+  /** Its calls carry the agent's *proof*: a short-lived token that is signed with the agent's key. */
   readonly connection: Connection;
   readonly #proofs = new ProofSource(() => this.#identifier());
   /** Aborts when the deployment says that the agent is a retired device. */
   readonly retired = this.#proofs.retired;
+  /** The calls that `connect_early` has begun, for the feed to pick up. */
   readonly #early: EarlyAnswers = new Map();
   #earlyConfiguration: Promise<unknown> | undefined;
   readonly #closed = new AbortController();
@@ -52,7 +53,7 @@ export class CoreTransport {
   #routerInstance: string | undefined;
   readonly #backlogBytes: number | undefined;
   #feed: Feed | undefined;
-  /** Called when the feed comes online with another Router instance than before, as after a restore. */
+  /** Called when the backend, the protocol's *Router*, names another instance id than before. It does so after a restore from a backup. */
   onNewInstance: () => void = () => undefined;
 
   constructor(connection: Connection, onLimit: (event: LimitEvent) => void = () => undefined, backlogBytes?: number) {
@@ -61,7 +62,7 @@ export class CoreTransport {
     this.connection = connection.forAgent(this.#proofs);
   }
 
-  /** `undefined` until the module has opened it. */
+  /** The subscription to the endpoint's topics; `undefined` until the module has opened it. */
   get feed(): Feed | undefined {
     return this.#feed;
   }

@@ -1,4 +1,7 @@
-/** Lists the Registry's agents. The cards are not verified here: a send looks the name up, and verifies and pins its card. */
+/**
+ * An app can list all agents, and an export names the user of each device. Only the Registry, the deployment's directory, knows these, so
+ * this asks it. The answers are not verified here: a send looks the name up again, and verifies and pins its key.
+ */
 import { type GeneralJws, payloadOf } from "../../rules/evidence/certified.js";
 import { callOnce } from "../backend/calls.js";
 import { ConclaveError } from "../../rules/errors.js";

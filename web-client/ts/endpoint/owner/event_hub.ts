@@ -27,17 +27,19 @@ export class EventHub {
   failure: ConclaveError | undefined;
   readonly live = new LiveState<RawPostEvent>();
   readonly storage: StorageUse;
-  /** The log of the store's owner. Each tab subscribes to it. */
+  /** The log of the tab that runs the engine. Each tab subscribes to it. */
   readonly log: Log;
   /** Wakes the calls that wait for a delivery. */
   readonly deliveries = new Broadcast<true>();
   readonly keys = new KnownKeys();
+  /** The module calls this and the next three: to yield, to verify stored records on other threads, and to report its start-up. */
   readonly nextTask = nextTask;
   readonly startCheckers: () => Promise<boolean>;
   readonly checkRecords: Check;
   readonly opening: (progress: OpeningProgress) => void;
-  /** Set by the part that follows the topics with push subscriptions. */
+  /** The module calls it when the topics that it reads may have changed. `PushReconciler` sets it. */
   topicsChanged: () => void = () => undefined;
+  /** Present in a Durable Object, whose engine loads conversations on demand. */
   readonly #lazy: Host["lazy"];
   #connection: ConnectionEvent | undefined;
 
@@ -55,6 +57,7 @@ export class EventHub {
   progress(event: RawEvent): void {
     this.#emit(event);
     if (event.kind !== "post" || event.stage !== "certified") return;
+    // A certified post ends the warnings that a member of its conversation has no room left.
     for (const full of this.live.current()) {
       if (full.kind === "member-full" && full.address === event.address) this.#emit({ ...full, isFull: false });
     }

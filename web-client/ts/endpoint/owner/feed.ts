@@ -1,9 +1,10 @@
 /**
  * The wasm module has no network of its own, so this reads the endpoint's topics for it. `src/transport/feed.rs` is the other side.
  *
- * It adds two rules to `TopicReader`. Positions are valid in one Router instance only: when the instance changes, every topic is
- * read again from its start. And a topic whose queue is full leaves the subscription until the engine has emptied that queue, so
- * a flood waits on the server (backpressure).
+ * It adds two rules to `TopicReader`. First, a position in a topic is valid for one *Router instance* only. The Router is the protocol's
+ * name for the backend, and it gets a new instance id when it is restored from a backup. Every topic is then read again from its start.
+ * Second, a topic whose queue is full leaves the subscription until the engine has emptied that queue, so a flood waits on the server
+ * (backpressure).
  */
 import { callOnce, groups, TOPIC_BYTES_MAX, type Rpc } from "../backend/calls.js";
 import { configurationOf } from "../backend/configuration.js";
@@ -47,7 +48,9 @@ export class Feed {
   readonly #connection: Connection;
   readonly #listener: (event: FeedEvent) => void;
   readonly #early: EarlyAnswers;
+  /** The topics that are subscribed to now, and the position in each. */
   readonly #interest = new Interest();
+  /** A *reading* is the number that the module gave a topic in `watch`. `#topics` is the reverse map. */
   readonly #readings = new Map<Topic, bigint>();
   readonly #topics = new Map<bigint, Topic>();
   readonly #backlog: Backlog;

@@ -5,7 +5,7 @@
  */
 import type { EndpointEvent, EndpointState, PostEvent } from "../../rules/events.js";
 
-/** The state never looks at a post's content, which the owner keeps as text. */
+/** The state never looks at a post's content. The tab that runs the engine, the store's *owner*, keeps that as JSON text. */
 type AnyPostEvent = Omit<PostEvent, "content">;
 
 type OtherEvent = Exclude<EndpointEvent, PostEvent>;
@@ -67,7 +67,7 @@ export class LiveState<P extends AnyPostEvent = PostEvent> {
   /** Applies an event and returns the events to pass on to readers. */
   take(event: EventWith<P> | typeof BEGIN | Unloaded): readonly EventWith<P>[] {
     if (event.kind === "unloaded") {
-      // A second key is a fact about a name, and not about its conversation.
+      // A warning that an agent has shown a second key is about that agent, so it outlasts the conversation's other events.
       for (const [name, kept] of this.#latest)
         if ("address" in kept && kept.address === event.address && kept.kind !== "key-change")
           this.#latest.delete(name);

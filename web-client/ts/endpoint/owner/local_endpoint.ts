@@ -42,7 +42,7 @@ const DRAIN_POLL_MS = 10;
 /** The checked options of an endpoint. They can be posted to a worker. */
 export interface EndpointSettings extends Partial<Login> {
   readonly url: string;
-  /** For a device this is `u-new`, until the store has an owner. */
+  /** For a device this is the placeholder `u-new`, until the engine runs and can tell the name that the Registry gave it. */
   readonly name: string;
   /** `url` as the store records it. */
   readonly address: string;
@@ -53,7 +53,9 @@ export interface EndpointSettings extends Partial<Login> {
   readonly fingerprint: string | undefined;
   readonly admissionToken: string | undefined;
   readonly store: string;
+  /** Whether other tabs may use the store at the same time: the option `share`. */
   readonly isShared: boolean;
+  /** Which invitations the engine admits, its storage quotas, and whether the agent sleeps. */
   readonly policy: Policy;
   /** Only the tab reads this. */
   readonly asksAboutNewDevices?: boolean;
@@ -67,7 +69,9 @@ export interface CoreOptions extends EndpointSettings {
 
 /** What an operation can use. */
 interface Context {
+  /** The wasm module. */
   readonly core: Core;
+  /** The engine that runs in it, on this store. */
   readonly handle: Handle;
   readonly events: EventHub;
   readonly connection: Connection;
@@ -96,7 +100,7 @@ function operation<Args extends unknown[], Result>(
 
 const flag = (value: unknown): boolean => value === true;
 const strings = (value: unknown): string[] => (Array.isArray(value) ? value.map(String) : []);
-/** The module refuses any other text. */
+/** A choice about a contact; `Choice` in the engine explains each. The module refuses any other text. */
 const choice = String as (value: unknown) => "accept" | "admit" | "know" | "block" | "unblock";
 
 /**
@@ -107,6 +111,7 @@ export const OPERATIONS = {
   send: operation([String, String, String, flag], (context, ...post) => send(context, ...post, undefined)),
   sendOnce: operation([String, String, String, flag, String], send),
   findSent: operation([String, String], ({ handle }, to, key) => handle.find_sent(to, key)),
+  // Reads an unacknowledged message for `Endpoint.inbox`, without taking it from the loop of `Endpoint.messages`.
   peek: operation([Number, flag, strings], (context, from, waits, authors) =>
     waits ? awaitDelivery(context, from, authors) : context.handle.peek(from, authors),
   ),
@@ -179,9 +184,10 @@ export const OPERATIONS = {
   principal: operation([String], ({ handle }, agent) => handle.principal(agent)),
   registryKey: operation([], ({ handle }) => handle.registry_key()),
   checkRegistryKey: operation([String], ({ handle }, keyJson) => handle.check_registry_key(keyJson)),
+  // Fails unless the agent was opened at this URL of the deployment before, or the app has confirmed it.
   admitAddress: operation([String, flag], async ({ handle, push }, address, isConfirmed) => {
     await handle.admit_address(address, isConfirmed);
-    // This is the last call of an opening, and `state` must be complete after it.
+    // This is the last call of `Endpoint.open`, and `state` must be complete after it.
     await push.loaded;
   }),
   pushServerKey: operation([], ({ push }) => push.serverKey()),
@@ -190,6 +196,7 @@ export const OPERATIONS = {
   safetyNumber: operation([String, String], ({ handle, events }, own, other) =>
     handle.pin_key(other).then(() => events.keys.safetyNumber(own, other)),
   ),
+  // Ends the agent in this store for `Endpoint.move`. This is not the retirement of a user's device.
   retire: operation([String], ({ handle }, url) => handle.retire(url)),
   clockOffset: operation([], ({ connection }) => connection.clockOffsetMs),
   statistics: operation([], ({ connection }) => connection.counters.get()),

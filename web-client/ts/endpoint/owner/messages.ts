@@ -1,13 +1,13 @@
 /**
- * The types of the deliveries and events that the store's owner sends to the tabs. Their content stays JSON text, so that only a tab
- * that reads it pays for parsing.
+ * Only one tab, the store's *owner*, runs the engine, so it must send the received messages (*deliveries*) and the events to the other
+ * tabs. These are their types. A post's content stays JSON text, so that only a tab that reads it pays for parsing.
  */
 import type { PostEvent } from "../../rules/events.js";
 import type { LogRecord } from "../../rules/log/logger.js";
 import type { Standing } from "../../rules/types.js";
 import type { BEGIN, EventWith, Unloaded } from "./live_state.js";
 
-/** A delivery as the store has it. Only the tab that reads the message parses it. */
+/** A `Delivery` as the store has it. `token` is its id, which acknowledges it. Only the tab that reads the message parses it. */
 export type RawDelivery = readonly [
   token: string,
   messageJson: string,

@@ -1,6 +1,7 @@
 /**
  * Only a user's active devices get posts: the five that were opened last, within 30 days. So a device tells the Registry every day
- * that it is open. A report also brings back a device that a restored Registry has lost, because its proof contains its card.
+ * that it is open. A report also brings back a device that a restored Registry has lost, because the call's signed token contains
+ * the device's card, which is the Registry's own signed record of it.
  */
 import { ConclaveError } from "../../rules/errors.js";
 import type { ListedDevice } from "../../rules/users/device_list.js";

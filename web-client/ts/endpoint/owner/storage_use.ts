@@ -9,7 +9,7 @@ import type { Host } from "../host/host.js";
 /** The fraction of the quota at which the pressure becomes `high`. */
 const PRESSURE_HIGH = 0.8;
 
-/** The number of stored transitions between checks. A post takes about ten, of a few KiB. */
+/** The number of transitions, the engine's stored changes of state, between checks. A post takes about ten, of a few KiB. */
 const TRANSITIONS_BETWEEN = 2_048;
 
 export class StorageUse {

@@ -1,7 +1,7 @@
 /**
- * A Durable Object sleeps until a webhook wakes it, so a lost webhook would leave a message unread. A periodic *sweep* makes up for
- * that (decision 0074). This does one page of it: it renews the push subscriptions of some topics, asks for the newest envelope of
- * each, and queues the conversations with unread envelopes for loading.
+ * A Durable Object sleeps until a webhook wakes it, so a lost webhook would leave a message unread. A periodic *sweep* over all its topics
+ * makes up for that. This does one page of it: it renews the push subscriptions of some topics, asks for the newest envelope of each, and
+ * queues the conversations with unread envelopes for loading.
  */
 import type { Handle } from "../../conclave_web_client.js";
 import { unreadUpTo } from "../../rules/object/sweep.js";

@@ -1,4 +1,7 @@
-/** Reads and writes the rows of `Endpoint.values`. They are local values of the store, so they move and are deleted with it. */
+/**
+ * An app keeps small JSON values with its agent, in `Endpoint.values`, and several tabs may write one at once. This reads and writes their
+ * rows, with compare-and-swap and a quota. The rows are in the agent's store, so they move and are deleted with it.
+ */
 import { ConclaveError } from "../../rules/errors.js";
 import type { Change, Database, Key, Lookup, Row } from "../host/host.js";
 import { rowAt, rowsAfter } from "../host/lookups.js";
@@ -11,6 +14,7 @@ export const PAGE_ROWS_MAX = 64;
 
 /** See `src/store/mod.rs`. */
 export const TABLE = "local";
+/** The first part of every value's key. The table also has other rows, such as those for push. */
 const SCOPE = "note";
 /** The row that counts the bytes, in decimal digits. */
 const USED_KEY = ["note-bytes"];

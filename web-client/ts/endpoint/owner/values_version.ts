@@ -1,7 +1,7 @@
 /**
- * The format of the values that the package stores can change between releases, so a store records their version. A higher one is
- * refused before the store opens. A lower one is migrated before any tab can read a value: in pages, each in one commit with a cursor,
- * so the next opening continues after a crash.
+ * The package keeps its own state as JSON in `Endpoint.values`, and the format can change between releases. So a store records the version
+ * of its values. A higher one is refused before the store opens. A lower one is migrated before any tab can read a value: in pages, each in
+ * one commit with a cursor, so the next `Endpoint.open` continues after a crash.
  */
 import { ConclaveError } from "../../rules/errors.js";
 import { describeError } from "../../rules/util/foreign_error.js";

@@ -1,4 +1,7 @@
-/** The errors for calls that can not run, because there are too many or the endpoint has ended. */
+/**
+ * Only one of a store's tabs, the *owner*, runs the engine, and the others send it their calls. A call can fail on that way, because there
+ * are too many or the endpoint has ended. These errors tell the app whether to retry, and whether a post may still be sent.
+ */
 import { fromCore, toCore } from "../module/core_errors.js";
 import { ConclaveError } from "../../rules/errors.js";
 import { IN_FLIGHT_MAX } from "./protocol.js";

@@ -1,6 +1,6 @@
 /**
- * The owner of a store can go away before it answers. So a tab keeps its unanswered calls here, and sends them to each next owner in
- * the order in which they were made.
+ * The tab that runs the engine, the store's *owner*, can go away before it answers a call. So a tab keeps its unanswered calls here, and
+ * sends them to each next owner in the order in which they were made.
  *
  * Nothing here awaits before it sends: promises that wait for the same event can resume in a different order than they began.
  */

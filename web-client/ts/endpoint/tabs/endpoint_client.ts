@@ -1,6 +1,6 @@
 /**
- * The interface between `Endpoint` and the engine, which may run in another tab. Arguments, results and events are plain values
- * that `postMessage` can copy.
+ * `Endpoint` must work the same whether the engine runs in its own tab or in another. So it uses the engine only through this interface.
+ * Arguments, results and events are plain values that `postMessage` can copy.
  */
 import type { Log } from "../../rules/log/log.js";
 import type { Level } from "../../rules/log/logger.js";
@@ -18,7 +18,7 @@ export interface EndpointClient {
   readonly closed: Promise<ConclaveError | undefined>;
   /** Runs one of the `OPERATIONS` of `owner/local_endpoint.ts`. Rejects with the signal's reason when the signal aborts. */
   call<O extends Operation>(operation: O, args: ArgumentsOf<O>, signal?: AbortSignal): Promise<ResultOf<O>>;
-  /** Returns a function that stops watching. The watcher also gets the owner's log lines of `logLevels`. */
+  /** Returns a function that stops watching. The watcher also gets the log lines of `logLevels` from the tab that runs the engine. */
   watch(watcher: Watcher, logLevels?: readonly Level[]): () => void;
   /**
    * The one subscription to deliveries. It is taken at the first read. For `takesOver`, see `MessagesOptions`.
@@ -30,7 +30,7 @@ export interface EndpointClient {
   close(): Promise<void>;
 }
 
-/** The subscription to deliveries. */
+/** The subscription to *deliveries*: received messages, which come again until the app acknowledges them. */
 export interface Subscription {
   /** The next delivery; `undefined` after `cancel` or when the endpoint was closed. */
   next(): Promise<RawDelivery | undefined>;

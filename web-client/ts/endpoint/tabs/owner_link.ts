@@ -1,6 +1,6 @@
 /**
- * The owner of a store can change at any time, and an app's calls and watchers must not notice. This keeps them while there is no
- * owner, and passes them to each new one.
+ * Only one of a store's tabs, the *owner*, runs the engine. It can change at any time, and an app's calls and watchers must not notice.
+ * This keeps them while there is no owner, and passes them to each new one.
  *
  * Sending a call again is safe: posts carry their id, acknowledgments are idempotent, and the subscription skips repeated deliveries.
  */

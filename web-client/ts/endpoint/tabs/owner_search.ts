@@ -1,6 +1,6 @@
 /**
- * A tab that does not get the store's lock must find the tab that has it, and must not wait for ever if that tab never answers. This
- * sends `hello`, limits the wait, and has the channel on which the owner answers.
+ * A tab that does not get the store's lock must find the tab that has it, the *owner*, and must not wait for ever if that tab never
+ * answers. This sends `hello`, limits the wait, and has the channel on which the owner answers.
  */
 import { Deferred } from "../../rules/util/deferred.js";
 import type { Channel } from "../host/host.js";

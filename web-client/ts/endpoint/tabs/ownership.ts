@@ -1,6 +1,6 @@
 /**
- * The tab that holds a store's lock runs the endpoint for all tabs. This is everything that it has only during that time: the endpoint,
- * and a session for each attached tab.
+ * The tab that holds a store's lock, the *owner*, runs the endpoint for all tabs, and must let go of everything when it stops. This is all
+ * that it has only during that time: the endpoint, and a session for each attached tab.
  */
 import type { ConclaveError } from "../../rules/errors.js";
 import { Deferred } from "../../rules/util/deferred.js";
@@ -13,6 +13,7 @@ import { agentField, type Sharing, TOO_MANY_TABS } from "./welcome.js";
 
 export class Ownership {
   readonly #endpoint: LocalEndpoint;
+  /** A random name for this period of ownership. Messages with another one were meant for an earlier owner. */
   readonly #epoch: string;
   readonly #peers: Peers;
   readonly #sharing: Sharing;

@@ -9,7 +9,8 @@
 
 /**
  * The version of the tab protocol. Tabs with different versions do not work together: the lower one gives way. Raise it when an
- * operation or the version of the values changes, because an attached tab writes values through an owner that has not migrated them.
+ * operation changes, or the format of the package's `Endpoint.values`. Otherwise a tab would write the new format through an owner that
+ * has not migrated the store.
  */
 export const PROTOCOL = 6;
 

@@ -1,9 +1,9 @@
 /**
- * Several tabs may want to read an endpoint's messages, but only one may handle each. This runs in the owner, and decides which tab
- * gets the one subscription to deliveries.
+ * Several tabs may want to read an endpoint's messages, but only one may handle each. This runs in the tab that has the engine, and decides
+ * which tab gets the one subscription to *deliveries*, the unacknowledged messages.
  *
- * The reader with the highest rank is active, and the others wait inside `next`. A reader that is handling a delivery stays
- * active until it asks for the next one, so two tabs never handle one message at once.
+ * The reader with the highest rank is active, and the others wait inside `next`. A reader that is handling a delivery stays active until it
+ * asks for the next one, so two tabs never handle one message at once.
  */
 import { settlementOf } from "../../rules/util/settlement.js";
 import type { LocalEndpoint } from "../owner/local_endpoint.js";
@@ -11,6 +11,7 @@ import { Deferred } from "../../rules/util/deferred.js";
 
 /** One iteration of `Endpoint.messages`. */
 export interface Reader {
+  /** The time at which the loop began, if it has `takeOver`, so the newest such loop wins. Otherwise 0. */
   readonly rank: number;
 }
 

@@ -19,6 +19,7 @@ export interface RpcSession {
 
 export class RpcServer {
   readonly #endpoint: LocalEndpoint;
+  /** A random name for this tab's period of ownership. Every answer has it, so that a tab can drop those of an earlier owner. */
   readonly #epoch: string;
   readonly #readers: Readers;
   /** Resolves once every tab that has already died has been detected. */
@@ -42,7 +43,7 @@ export class RpcServer {
       if (subscription !== undefined) this.#readers.leave(subscription);
       subscription = undefined;
     };
-    /** Without a rank, the tab wants to be the only reader. */
+    /** Of several readers of messages, the one with the highest rank gets them. Without a rank, the tab wants to be the only one. */
     const subscribe = async (id: number, rank: unknown): Promise<number> => {
       unsubscribe();
       const hasRank = Number.isFinite(rank);

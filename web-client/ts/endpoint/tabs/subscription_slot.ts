@@ -8,7 +8,10 @@ import { alreadyListening } from "./call_errors.js";
 import type { RpcClient } from "./rpc_client.js";
 import { TabSubscription } from "./subscription.js";
 
-/** The slots of each host that are not closed. The map is weak, because a Durable Object that is reset never closes its slot. */
+/**
+ * A slot holds one endpoint's loop. These are the open slots of each host. The map is weak, because a Durable Object that is reset never
+ * closes its slot.
+ */
 const slots = new WeakMap<Host, Set<SubscriptionSlot>>();
 
 export class SubscriptionSlot {
@@ -25,7 +28,7 @@ export class SubscriptionSlot {
     slots.set(host, this.#neighbours);
   }
 
-  /** `connected` gives the current connection to an owner, or the next one. */
+  /** `connected` gives the current connection to the tab that runs the engine (the *owner*), or the next one. */
   subscribe(takesOver: boolean, connected: () => Promise<RpcClient>): TabSubscription {
     if (takesOver) {
       // These loops end and do not pause: code that a hot reload has replaced must never run again.

@@ -1,8 +1,8 @@
 /**
- * Several tabs can open one store, but only one may run its endpoint. `TabClient` hides that from `Endpoint`: it sends each call to the
- * store's owner, and runs the endpoint when this tab becomes the owner.
+ * Several tabs can open one store, but only one, the *owner*, may run its endpoint. `TabClient` hides that from `Endpoint`: it sends each
+ * call to the owner, and runs the endpoint when this tab becomes the owner.
  *
- * Every tab queues for the store's lock, so the host picks the next owner as soon as the current one closes or crashes. `election.ts`
+ * Every tab queues for the store's lock, so the platform picks the next owner as soon as the current one closes or crashes. `election.ts`
  * has the phases and makes the decisions, and this class carries them out. Start at `#visit`.
  */
 import { ConclaveError } from "../../rules/errors.js";
@@ -48,11 +48,13 @@ export class TabClient implements EndpointClient {
   readonly closed = this.#closed.promise;
   readonly log: Log;
   readonly #options: TabOptions;
+  /** The platform's locks and channels between the tabs of this store. */
   readonly #peers: Peers;
   readonly #storeChannel: Channel;
   readonly #election: Election;
   readonly #link = new OwnerLink();
   readonly #subscription: SubscriptionSlot;
+  /** Runs the *visits*, one at a time. A visit lasts from joining the store until the tab closes, is suspended or restarts. */
   readonly #presence = new Presence((signal) => this.#visit(signal));
   readonly #restarts = new RestartLimit();
   readonly #stopWatchingPage: readonly (() => void)[];

@@ -1,6 +1,6 @@
 /**
- * Pages and workers both run the engine when they own a store. This builds the options of their `TabClient`, which itself knows
- * nothing about opening an engine.
+ * Pages and workers both run the engine when they hold a store's lock, and must start it in the same way. This builds the options of their
+ * `TabClient`, which itself knows nothing about opening an engine.
  */
 import type { OpenOptions } from "../deployment/open_options.js";
 import type { Host } from "../host/host.js";

@@ -1,6 +1,7 @@
 /**
- * A tab must not attach to an owner that runs another agent, does not share its store, or serves too many tabs. The field `agent` of
- * the owner's `welcome` tells it which is the case. This module writes and checks that field.
+ * One of a store's tabs, the *owner*, runs the engine, and the others attach to it. A tab must not attach to an owner that runs another
+ * agent, does not share its store, or serves too many tabs. The field `agent` of the owner's first message, `welcome`, tells it which is
+ * the case. This module writes and checks that field.
  */
 import { ConclaveError } from "../../rules/errors.js";
 import { locked } from "../host/lock.js";

@@ -1,6 +1,6 @@
 /**
- * The engine's work would block a page. So this starts a worker that queues for the store on the page's behalf. The page then sends
- * its calls to the owner like any other tab.
+ * The engine's work would block a page. So this starts a worker that queues for the store's lock on the page's behalf. Whoever gets that
+ * lock runs the engine, and the page sends its calls there like any other tab. `../worker.ts` is the worker's side.
  */
 import type { Log } from "../../rules/log/log.js";
 import type { Level, LogRecord } from "../../rules/log/logger.js";

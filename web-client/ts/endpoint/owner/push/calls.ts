@@ -1,4 +1,7 @@
-/** The RPCs of push: `NotificationService` (PUSH-200), and `WebPushService` for browsers. */
+/**
+ * To get pushes, an agent must tell the backend where to send them, and for which topics. These are the RPCs for that, and their errors:
+ * XMTP's `NotificationService` (PUSH-200), and `WebPushService` for browsers. The ids refer to XMTP's specification of push.
+ */
 import { callOnce, type Rpc } from "../../backend/calls.js";
 import { withDeadline } from "../../time/timer.js";
 import type { Table } from "../../transport/wire.js";

@@ -59,7 +59,7 @@ export class SubscriptionEviction {
   async #useOf(topic: string) {
     // A topic sorts right after its own prefix.
     const page = await this.#handle.sweep_page(topic.slice(0, -1), 1).catch((thrown: unknown) => {
-      // A damaged conversation must not hold up the others. The sweep reports it.
+      // A damaged conversation must not hold up the others. The periodic check of all topics, `../sweep.ts`, reports it.
       if (!hasCode(fromCore(thrown), "corrupt")) throw thrown;
     });
     return page?.topics.find((found) => found.topic === topic) ?? { readMs: 0, isRead: false };

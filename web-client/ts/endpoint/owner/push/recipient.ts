@@ -37,6 +37,7 @@ export type Target =
       readonly auth: string;
       readonly title: string;
       readonly navigate: string;
+      /** Whether a stranger's invitation also causes a push. */
       readonly requests: boolean;
     };
 
@@ -52,7 +53,9 @@ interface Row {
   readonly phase: "absent" | "retargeted" | "registered" | "stale";
   /** A generation counter. It rises with each new recipient, epoch of the keys and Router instance, and all subscriptions are made again. */
   readonly round: number;
+  /** The number of the period of `EPOCH_MS` for which the HMAC keys were last sent. */
   readonly epoch: number;
+  /** The id of the backend (the protocol's *Router*) at the last update. It changes when the backend is restored from a backup. */
   readonly instance?: string | undefined;
   /** The first round of the backend's recipient. The backend has the topics that were subscribed to since then. */
   readonly firstRound: number;

@@ -51,10 +51,14 @@ interface Page {
 export class PushReconciler {
   /** Resolves when the stored state has been reported. Never rejects. */
   readonly loaded: Promise<unknown>;
+  /** The agent's registration for push at the backend: its target and its topics. */
   readonly #recipient: Promise<Recipient>;
   readonly #handle: Handle;
   readonly #rows: PushRows;
-  /** A lazy engine lists only the topics that it has loaded. So only `renew` can tell that a subscription is not needed. */
+  /**
+   * True in a Durable Object, whose *lazy* engine lists only the topics that it has loaded. So only `renew` can tell that a subscription is
+   * not needed.
+   */
   readonly #isLazy: boolean;
   /** Only a lazy engine has one. Any other lists all its topics, the most important first. */
   readonly #eviction: SubscriptionEviction | undefined;
@@ -131,13 +135,15 @@ export class PushReconciler {
     return true;
   }
 
-  /** See `Recipient.round`. An update comes first, because it is what notices a new Router instance. */
+  /** See `Recipient.round`. An update comes first, because it is what notices that the backend was restored. */
   async round(): Promise<number> {
     await this.flush();
     return (await this.#recipient).round;
   }
 
   /**
+   * One page of a *sweep*, a Durable Object's periodic check of all its topics; see `../sweep.ts`.
+   *
    * Makes the subscriptions between the topic `after` and the end of a page match that page, and returns it. No other update runs
    * meanwhile, so a topic that is newer than the page cannot lose its subscription.
    */

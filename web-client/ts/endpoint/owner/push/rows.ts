@@ -1,6 +1,7 @@
 /**
- * After a restart, a `Recipient` must know what the backend has. This stores its rows. They are local values of the store, so they
- * move and are deleted with it.
+ * No call lists the push subscriptions that the backend has, so an agent must remember them across restarts. This stores the rows of
+ * `recipient.ts`: one for the target, and one for each topic with the *round* (a generation counter) in which it was subscribed to. They
+ * are in the agent's store, so they move and are deleted with it.
  */
 import type { Shortage } from "../../../rules/object/subscriptions.js";
 import type { Change, Database, Row } from "../../host/host.js";
@@ -51,7 +52,7 @@ export class PushRows {
     return roundsOf(rows);
   };
 
-  /** The last shortage of subscriptions that was reported. */
+  /** The last warning to the app that the deployment's limit left some topics without a subscription. */
   async reportedShortage(): Promise<Shortage | undefined> {
     const [row] = await readRows(this.#database, rowAt(TABLE, SHORTAGE));
     return row && JSON.parse(textOf(row));

@@ -1,6 +1,6 @@
 /**
- * Verifies stored records in more workers. The package's worker starts them from its own address, so a bundler has no further
- * script to emit.
+ * An endpoint verifies its stored records when it opens, which takes long on one thread. These are the extra workers that `pool.ts` spreads
+ * that work over. The package's worker starts them from its own address, so a bundler has no further script to emit.
  */
 import { compileCore, loadCore } from "../../module/core.js";
 import { Deferred } from "../../../rules/util/deferred.js";
@@ -63,7 +63,7 @@ export function serveChecks(): void {
   addEventListener("message", ({ data }) => {
     answer(data).then(
       (verdict) => postMessage(verdict),
-      // Expected: `module-unavailable`. The pool logs the end of this thread, and its owner verifies the records.
+      // Expected: `module-unavailable`. The pool logs the end of this thread, and another thread verifies the records.
       () => postMessage(null),
     );
   });
