@@ -1,4 +1,7 @@
-/** Where the wasm module is. This file lies beside it, so the address also holds in a bundle with the module beside that. */
+/**
+ * The package must find its wasm module at run time, also after a bundler has moved the scripts. This file lies beside the module, so an
+ * address relative to this file is right wherever the two are copied together.
+ */
 
 // Bundlers look for this literal form.
 const besideScript = (): string => new URL("./conclave_web_client_bg.wasm", import.meta.url).href;

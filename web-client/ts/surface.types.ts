@@ -1,4 +1,7 @@
-/** Compile-time tests of the public types: `tsc -p tsconfig.types.json`. This file is never run or shipped. */
+/**
+ * A change to the public types can break an app's build without failing any test that runs. So these functions use the API as an app does,
+ * and must compile: `tsc -p tsconfig.types.json`. This file is never run or shipped.
+ */
 import {
   ConclaveError,
   type Address,

@@ -1,4 +1,7 @@
-/** Starts the package's workers. This file lies beside their script, for the same reason as `module_address.ts`. */
+/**
+ * The package must find its worker's script at run time, also after a bundler has moved it. This file lies beside that script, and starts
+ * the workers by an address that is relative to itself.
+ */
 import { isInViteCache, moduleAddress } from "./module_address.js";
 
 const installedScript = () => new URL("conclave_worker.js", moduleAddress());

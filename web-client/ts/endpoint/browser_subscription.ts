@@ -1,6 +1,6 @@
 /**
- * A browser has one push subscription for a service worker, and it can stop matching the one in the agent's store. This is the only
- * code that makes the subscription, or compares the two. `rules/push.ts` has the rule.
+ * A browser has one push subscription for a service worker, and it can stop matching the one in the agent's store. Pushes then no longer
+ * reach the agent. This is the only code that makes the subscription, or compares the two. `rules/push.ts` has the rule.
  */
 import { ConclaveError } from "../rules/errors.js";
 import { type SubscriptionFacts, subscriptionStep } from "../rules/push.js";
@@ -12,6 +12,7 @@ import type { EndpointClient } from "./tabs/endpoint_client.js";
 
 type BrowserTarget = Extract<Target, { kind: "browser" }>;
 type PushSettings = Pick<BrowserTarget, "title" | "navigate" | "requests">;
+/** `isRetired`: the agent is a device that its user has removed. `isServed`: this registration's service worker opens the agent. */
 type AgentFacts = Pick<SubscriptionFacts, "isRetired" | "isServed">;
 
 export class BrowserSubscription {

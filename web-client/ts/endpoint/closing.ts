@@ -1,4 +1,4 @@
-/** Tells code that waits on an endpoint why it must stop. */
+/** Code that waits on an endpoint must stop with an error when the endpoint ends. `Endpoint.closed` has none after a normal close. */
 import { ConclaveError } from "../rules/errors.js";
 
 /** Resolves, when the endpoint has ended, with the error that its reads throw from then on. */

@@ -2,7 +2,7 @@
  * An agent in a Durable Object can have more conversations than fit into memory. So its engine keeps a conversation in memory only
  * while it has work. The others wait in the store, in a queue by due time.
  *
- * This controls that cache; `src/endpoint/lazy_loading.rs` is the other side. Decision 0074 has the design.
+ * This controls that cache; `src/endpoint/lazy_loading.rs` is the other side.
  */
 import type { EndpointClient } from "./tabs/endpoint_client.js";
 
@@ -19,14 +19,14 @@ export class ConversationCache {
     return this.#client.call("markDue", [topic, sequenceId]);
   }
 
-  /** A number that changes when all push subscriptions must be made again. Only a sweep does that. */
+  /** A number that changes when all push subscriptions must be made again. Only a sweep makes them; see `step`. */
   round(): Promise<number> {
     return this.#client.call("pushRound", []);
   }
 
   /**
-   * Takes one step of a sweep, which finds unread envelopes, or of a scrub, which verifies the store. `after` is a cursor, and empty
-   * at first. Returns the next cursor, or `undefined` at the end.
+   * Takes one step of a *sweep*, which renews the push subscriptions and finds envelopes whose webhook was lost, or of a *scrub*, which
+   * verifies the store. `after` is a cursor, and empty at first. Returns the next cursor, or `undefined` at the end.
    */
   step(job: "sweep" | "scrub", after: string): Promise<string | undefined> {
     return this.#client.call(job, [after]);

@@ -1,4 +1,10 @@
 /// <reference lib="esnext.disposable" preserve="true" />
+/**
+ * An app needs one object for its agent, wherever the engine runs: in this tab, in a worker or in another tab. `Endpoint` is that facade.
+ * Its methods check their options, and pass the call to the engine through `#client`. Start at `Endpoint.open`.
+ *
+ * `endpoint_base.ts` has the methods for histories and contacts.
+ */
 import { LIMITS, type Limits, SLEEPER_LIMITS } from "../rules/limits.js";
 import type { Log } from "../rules/log/log.js";
 import { type ArriveOptions, checkOpenOptions, type OpenOptions } from "./deployment/open_options.js";
@@ -96,7 +102,9 @@ export class Endpoint extends EndpointBase {
    */
   readonly conversationCache: ConversationCache | undefined;
 
+  /** Sends calls to the engine, in whichever tab or worker it runs. */
   readonly #client: EndpointClient;
+  /** The platform's storage and locks: those of a browser, of Node or of a Durable Object. */
   readonly #host: Host;
   readonly #settings: EndpointSettings;
   readonly #files: Files;
@@ -468,6 +476,7 @@ export class Endpoint extends EndpointBase {
 
   async #drain(signal: AbortSignal): Promise<void> {
     await abortable(this.pendingSends.drained(), signal);
+    // The owner is the tab or process that runs the engine. If that is another one, it goes on sending after this one has closed.
     if (this.state.role === "owner") await this.#client.call("drain", [], signal);
   }
 

@@ -1,4 +1,7 @@
-/** The base class of `Endpoint`. `endpoint.ts` adds opening and closing, posts, files, push and events. */
+/**
+ * `Endpoint` has too many methods for one file. This base class has those for the agent's identity, its histories and its contacts.
+ * `endpoint.ts` adds opening and closing, posts, files, push and events.
+ */
 import { ConclaveError } from "../rules/errors.js";
 import type {
   Address,
@@ -37,6 +40,7 @@ export abstract class EndpointBase {
    */
   readonly exemptValues: Values;
 
+  /** Sends calls to the engine, in whichever tab or worker it runs. */
   readonly #client: EndpointClient;
   readonly #snapshots = new Snapshots();
 

@@ -1,6 +1,6 @@
 /**
- * The facade of this folder: `app/` imports nothing else from this folder, except `verify.ts`. The package's
- * declarations leave out what is marked as internal.
+ * The code in `app/` must not depend on how an endpoint works inside. So it imports only this file and `verify.ts` from this folder. The
+ * package's declarations leave out what is marked as internal.
  */
 export { closingOf } from "./closing.js";
 export type { DeploymentOptions, EndpointOptions, OpenOptions } from "./deployment/open_options.js";

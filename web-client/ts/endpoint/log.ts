@@ -1,4 +1,7 @@
-/** Turns the option `logger` into a log. This is the package's only use of `console`. */
+/**
+ * An app may pass its own `logger`, none, or a wrong value by mistake. This checks that option, and turns it into a log. It is the
+ * package's only use of `console`.
+ */
 import { invalidOptions } from "../rules/errors.js";
 import { Log } from "../rules/log/log.js";
 import { LEVELS, type Logger } from "../rules/log/logger.js";

@@ -1,4 +1,7 @@
-/** The ways to open an endpoint that only the package's own entry points need. */
+/**
+ * A Durable Object needs an endpoint on its own storage, and a service worker must not create an agent because a push came. Apps need
+ * neither, so these two ways to open an endpoint are not options of `Endpoint.open`.
+ */
 import { checkOpenOptions, type OpenOptions } from "./deployment/open_options.js";
 import { objectHost } from "./durable_object/host.js";
 import type { ObjectStorage } from "./durable_object/storage.js";

@@ -1,6 +1,6 @@
 /**
- * The engine's outbox knows a post only once it is stored. Before that, a sender may still be signing it or looking up a device. So
- * each sender lists such work here, and `settled`, `close` and a sign-out wait for it first.
+ * Closing must not lose a post, but the engine knows a post only once it is stored. Before that, the code that sends it may still be
+ * signing it or looking up a device. So that code lists such work here, and `settled`, `close` and a sign-out wait for it first.
  */
 import { settlementOf } from "../rules/util/settlement.js";
 

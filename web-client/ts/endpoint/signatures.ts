@@ -1,4 +1,7 @@
-/** A package on top signs statements of its own, and needs three calls for them: the agent's signature, the Registry's timestamp, and the check of a signature. */
+/**
+ * `@conclave/approvals` signs and checks statements of its own, such as a request or a decision, but only the engine has the agent's key.
+ * This gives it three calls: the agent's signature, the Registry's timestamp, and the check of a signature.
+ */
 import { timestampOf } from "./history/ending.js";
 import type { EndpointClient } from "./tabs/endpoint_client.js";
 

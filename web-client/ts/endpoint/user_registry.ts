@@ -1,4 +1,9 @@
-/** The Registry's calls about users. Their answers are not signed, so `app/users/` compares them with the devices' cards. */
+/**
+ * A user has several devices, each an agent of its own, and a post to the user must find them. The Registry, the deployment's directory of
+ * names and keys, lists them. These are its calls about users.
+ *
+ * The lists are not signed, so `app/users/` compares them with each device's *card*: the Registry's signed record of its name and key.
+ */
 import { idOf, isUser, looksLikeDevice } from "../rules/addresses.js";
 import { callOnce, type Rpc } from "./backend/calls.js";
 import { devicesIn, USER, type WireUser } from "./backend/user.js";
@@ -45,7 +50,7 @@ export class UserRegistry {
   /** Whether the endpoint was opened with `newDevices: "ask"`. */
   readonly asksAboutNewDevices: boolean;
   readonly #client: EndpointClient;
-  /** This tab's connection. Its calls have the credential and no proof, so they also work for a retired device. */
+  /** This tab's connection. Its calls have the login's token and no signature of the agent, so they also work for a retired device. */
   readonly #connection: Connection;
   readonly #own: AgentAddress;
 
@@ -56,7 +61,7 @@ export class UserRegistry {
     this.#own = own;
   }
 
-  /** The principal in an agent's verified card; empty if the agent is no device. */
+  /** The principal in an agent's verified card, which is the hash of its user's id; empty if the agent is no device. */
   async principalOf(agent: AgentAddress): Promise<string> {
     const principal = await this.#client.call("principal", [agent]).catch((cause: unknown) => {
       if (!hasCode(cause, "certification-unavailable")) throw cause;

@@ -1,6 +1,6 @@
 /**
- * An app and this package need to keep small state with the agent, such as how far a person has read. `Values` stores it as JSON in
- * the agent's store. The store's owner does the reads and writes, in `owner/value_rows.ts`.
+ * An app and this package need to keep small state with the agent, such as how far a person has read. `Values` stores it as JSON in the
+ * agent's store. The tab that runs the engine, the store's *owner*, does the reads and writes, in `owner/value_rows.ts`.
  */
 import { ConclaveError, invalidOptions } from "../rules/errors.js";
 import { ANY, PAGE_ROWS_MAX, type RawValue } from "./owner/value_rows.js";
@@ -81,9 +81,14 @@ function writesBetween(before: Entries, after: Entries): RawValue[] {
   return keys.filter((key) => before.get(key) !== after.get(key)).map((key) => [keyOf(key), rawOf(after.get(key))]);
 }
 
-/** @internal */
+/**
+ * With `isExempt`, the quota refuses no write.
+ *
+ * @internal
+ */
 export function valuesOf(client: EndpointClient, isExempt = false): Values {
   const read = async (key: string) => client.call("readValue", [keyOf(key)]);
+  // A compare-and-swap: it writes only if the stored JSON is `expected`. The empty text stands for no value, and `ANY` matches all.
   const write = async (key: string, json: string, expected: string, others: RawValue[] = []) =>
     client.call("writeValue", [keyOf(key), json, expected, JSON.stringify(others), isExempt]);
   async function* scanFrom<T>(prefix: string, after: string, limit: number): AsyncGenerator<[string, T], undefined> {

@@ -1,5 +1,6 @@
 /**
- * Verifies an exported history: in a browser or in Node, without a deployment, a store or a network.
+ * Somebody who gets an exported history must be able to check it without trusting its sender: in a browser or in Node, without a
+ * deployment, a store or a network. The wasm module verifies each line. This feeds it the file, and collects the result. Start at `verify`.
  */
 import { isOldExport, OLD_EXPORT_ADVICE } from "../rules/content/release_0_4.js";
 import { invalidOptions } from "../rules/errors.js";

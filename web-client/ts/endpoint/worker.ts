@@ -1,4 +1,7 @@
-/** Runs endpoints in a worker, for the pages that post to it. `tabs/worker_host.ts` is the other side. */
+/**
+ * The engine's work would block a page, so it runs in a worker. This is the code in that worker: it runs an endpoint for each page that
+ * posts to it. `tabs/worker_host.ts` is the page's side.
+ */
 import { Log } from "../rules/log/log.js";
 import { remoteLogger } from "../rules/log/logger.js";
 import { toCore } from "./module/core_errors.js";
@@ -13,7 +16,7 @@ import { Connection } from "./transport/connection.js";
 
 const workerName = (globalThis as { name?: unknown }).name;
 const isSharedWorker = "onconnect" in globalThis;
-/** An app's own worker is never started again, because its script may do anything. */
+/** Starts more copies of this script, to verify a large store. Never for an app's own worker, because its script may do anything. */
 const startThreads = workerName === "conclave" ? startCheckers : undefined;
 
 /** Opens a `TabClient` for a page, until the page closes it or dies. */

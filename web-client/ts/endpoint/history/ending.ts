@@ -51,7 +51,10 @@ export interface ExportedHistory extends Blob {
   readonly missing: readonly string[];
 }
 
-/** `src/endpoint/ending.rs` is the other side. */
+/**
+ * The signed lines that say where a history ends: this agent's `ending`, and the other members' `confirmations`. `src/endpoint/ending.rs`
+ * is the other side.
+ */
 export interface SignedHeads extends SnapshotEnd {
   readonly ending: string;
   readonly confirmations: readonly string[];
@@ -159,7 +162,10 @@ function membersToAsk(members: Members, own: AgentAddress, confirm: boolean | re
   return all.filter(({ agent }) => agent !== own && wanted.includes(agent));
 }
 
-/** Asks until `toAsk` has no member's bit set, or the time is up. The caller keeps this state, so it survives a change of the owning tab. */
+/**
+ * Asks until `toAsk` has no member's bit set, or the time is up. The calling tab keeps this state, so it survives when another tab
+ * takes over the engine.
+ */
 async function gatherHeads(
   client: EndpointClient,
   conversationId: string,

@@ -1,4 +1,7 @@
-/** Reads a conversation from the agent's own store: by pages of one snapshot, post by post, or as an export. */
+/**
+ * A history can be too long to read at once, and it grows while an app reads it. So this reads it from the agent's store in pages of one
+ * *snapshot*, which is the history up to where it ended at the first read. Start at `History`. `exportHistory` writes the pages as a file.
+ */
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { Address, HistoryEntry } from "../../rules/types.js";
@@ -41,7 +44,10 @@ export interface HistoryPage {
   readonly next: string | undefined;
 }
 
-/** A position in a history: the number of posts and of re-anchors before it. */
+/**
+ * A position in a history: the number of posts and of re-anchors before it. A *re-anchor* is an item with which the members agree to
+ * continue the history after the backend was restored.
+ */
 type Cursor = readonly [records: number, reanchors: number];
 
 /** Which page to read. `src/endpoint/history.rs` is the other side. */
@@ -52,7 +58,7 @@ interface PageQuery {
   readonly head?: string | null;
 }
 
-/** The header line of a page from the wasm module. */
+/** The header line of a page from the wasm module: where the history ends, its last record's hash, and where this page begins and ends. */
 interface PageHead {
   readonly end: Cursor;
   readonly head: string | null;
@@ -62,6 +68,7 @@ interface PageHead {
 
 /** The lines of a page: the members, then records and re-anchors. */
 export interface Lines extends PageHead {
+  /** The line that names the conversation and its members. */
   readonly descriptor: string;
   readonly items: readonly string[];
 }
@@ -77,7 +84,7 @@ interface Snapshot extends SnapshotEnd {
 }
 
 /**
- * Requests a page of lines from the store's owner, which verifies them as at start-up.
+ * Requests a page of lines from the tab that runs the engine, which verifies them as at start-up.
  *
  * @internal
  */
@@ -267,11 +274,12 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
   }
 }
 
-/** The number of items that an export requests at a time. The store's owner may return fewer. */
+/** The number of items that an export requests at a time. The engine may return fewer. */
 const EXPORT_PAGE = 200;
 
 /**
- * Exports a bare history, by default all of it. Builds the file from blobs, which the browser may keep out of memory.
+ * Exports a bare history, which lacks the signed end of `ending.ts`: by default all of it. Builds the file from blobs, which the browser
+ * may keep out of memory.
  *
  * @internal
  */

@@ -1,6 +1,6 @@
 /**
- * A reader of an export wants to see users, but a device's card has only the hash of its user's id. This finds the ids for the
- * export's header.
+ * A reader of an export wants to see users. But a device's *card*, the Registry's signed record of it, has only the hash of its user's id.
+ * This finds the ids for the export's header, and checks each against that hash.
  */
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";

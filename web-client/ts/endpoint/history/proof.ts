@@ -1,4 +1,7 @@
-/** The proof of one post: what was signed, by whom, and everything a third party needs to check it. */
+/**
+ * An app may have to show a third party that one post is real, without giving away the rest of the history. This builds the proof of one
+ * post: what was signed, by whom, and a file with everything that is needed to check it.
+ */
 import { ConclaveError } from "../../rules/errors.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { Address, AgentAddress, HistoryEntry } from "../../rules/types.js";

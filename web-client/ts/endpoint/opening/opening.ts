@@ -102,6 +102,7 @@ async function join<T extends object>(
   const login = name === undefined ? await findLogin(beforeLogin, user, signal) : undefined;
   log = log.child(login?.user ?? String(name));
   const connection = beforeLogin.withLog(log);
+  // Whose store it is: a user's, or a named agent's. This is not the tab that runs the engine.
   const owner = login?.principalId ?? String(name);
   const choice: StoreChoice =
     named === undefined ? await abortable(chooseStore(host, connection, owner, signal), signal) : { store: named };

@@ -1,6 +1,6 @@
 /**
  * With `readOnly`, an app can look at a store, such as a backup, without changing it or signing anything in the agent's name. This
- * prepares such an opening (decision 0016). Start at `readOnlyOptions`.
+ * prepares the options for that. Start at `readOnlyOptions`.
  *
  * The engine runs as usual, but on a snapshot of the store in memory, and with a `fetch` that sends nothing. So nothing that it writes
  * or signs can leave it. `ReadOnlyClient` refuses the app's calls that would need either.
@@ -42,14 +42,14 @@ const READS: readonly Operation[] = [
   "statistics",
 ];
 
-/** The values that views and approvals derive from a history while they read it. They change only in the snapshot. */
+/** The keys in `Endpoint.values` that views and approvals write while they read a history. They change only in the snapshot. */
 const DERIVED_VALUES = ["approvals/got/", "approvals/taken/", "users/counted/"];
 
 const refusal = (): ConclaveError =>
   new ConclaveError("permission-denied", `${REASON}, so it cannot use the network, sign or change anything`);
 
 /**
- * Returns the options that open a snapshot of the selected store. It asks nobody who is logged in, so the caller must name the owner.
+ * Returns the options that open a snapshot of the selected store. It asks nobody who is logged in, so the caller must say whose it is.
  *
  * @throws `not-found` if there is no such store.
  */
@@ -66,7 +66,7 @@ export async function readOnlyOptions(options: OpenOptions, url: string): Promis
   const { registryKey, newDevices, logger, signal, onOpening, wasm } = options;
   const kept = { name, user, registryKey, newDevices, logger, signal, onOpening, wasm };
   const fetch = () => Promise.reject(refusal());
-  // An address needs confirming only because it would see the agent's proof.
+  // A new address needs confirming only because it would see the agent's signed token, and nothing is sent here.
   return { ...kept, url, fetch, confirmAddress: true, [HOST]: snapshotHost(host, store, snapshot) } as OpenOptions;
 }
 

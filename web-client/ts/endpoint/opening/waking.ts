@@ -1,6 +1,7 @@
 /**
- * Detects when a connection may have silently broken or recovered: the browser goes offline or online, or the page
- * becomes visible. (A frozen page reopens its endpoint instead; see `tabs/tab_client.ts`.)
+ * A connection can break or recover without a sign, and the endpoint would notice only at its next timeout. So this makes it check at once
+ * when the browser goes offline or online, or the page becomes visible. (A frozen page reopens its endpoint instead; see
+ * `tabs/tab_client.ts`.)
  */
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 

@@ -1,6 +1,6 @@
 /**
- * A device's clock can be wrong, so this gives a tab the deployment's time. Only the store's owner talks to the deployment, so the tab
- * asks it after each connection.
+ * A device's clock can be wrong, so this gives a tab the deployment's time. Only the tab that runs the engine stays connected to the
+ * deployment, so this asks that tab for the offset after each connection.
  */
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 

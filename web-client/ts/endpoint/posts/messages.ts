@@ -1,4 +1,9 @@
-/** The async iterator of `Endpoint.messages`, over a tab's subscription to deliveries. */
+/**
+ * An app reads its messages with `for await`, and may leave the loop or abort it at any time. This is that iterator, for
+ * `Endpoint.messages`. It takes the agent's one subscription at the first read, and frees it however the loop ends.
+ *
+ * It yields *deliveries*: messages that come again until the app acknowledges them.
+ */
 import { settlementOf } from "../../rules/util/settlement.js";
 import type { EndpointClient, Subscription } from "../tabs/endpoint_client.js";
 import type { RawDelivery } from "../owner/messages.js";

@@ -1,4 +1,7 @@
-/** Checks a post, and hands it to the store's owner. Nothing is awaited before that, so posts keep the order of their calls. */
+/**
+ * Posts must keep the order of the app's calls, and a call that is repeated after a tab has crashed must not make a second post. So this
+ * checks a post, gives it its id, and passes it to the tab that runs the engine, all without awaiting anything.
+ */
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import { errorFields } from "../../rules/log/line.js";
 import type { Log } from "../../rules/log/log.js";

@@ -1,4 +1,7 @@
-/** Checks the options of `Endpoint.settled`. The store's owner does the waiting, so the answer is the same in every tab. */
+/**
+ * A short-lived program must know when it can stop without leaving work undone: `Endpoint.settled`. This checks the options. The tab or
+ * process that runs the engine does the waiting, in `owner/settled.ts`, so the answer is the same everywhere.
+ */
 import { invalidOptions } from "../../rules/errors.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 
