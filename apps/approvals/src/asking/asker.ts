@@ -1,6 +1,7 @@
 /**
  * An approval can stay open for days, and must go on while no call of the app waits for it. This is the background controller of an
- * *asker*, an agent that requests approvals. It decides when a `Reconciler` runs for an approval. Start at `#watch`.
+ * *asker*, an agent that requests approvals. It decides when to run the `Reconciler`, which takes the steps that an approval still lacks.
+ * Start at `#watch`.
  *
  * Such a run, or *pass*, has one of these triggers. Nothing is polled.
  *
@@ -56,6 +57,7 @@ export class Asker {
   readonly #decisions: DecisionSource;
   /** Serializes the passes of each approval, by its key. Different approvals run concurrently. */
   readonly #passes = new KeyedQueue<string>();
+  /** Serializes the storing of each device's decisions. A pass waits for it, so that it sees every decision that has arrived. */
   readonly #decisionWrites = new KeyedQueue<AgentAddress>();
   /** Coalesces the waiting hellos of each device, so that a flood of them cannot grow the queue. */
   readonly #hellos = new KeyedQueue<AgentAddress>();

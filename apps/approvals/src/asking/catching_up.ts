@@ -1,8 +1,9 @@
 /**
- * An asker that was away must not sign an outcome while a decision lies unread. So it first reads the conversations of the request.
+ * An agent that has asked for an approval, and was away, must not sign the outcome while a decision lies unread. So it first reads the
+ * conversations of the request.
  *
- * `catchUp` comes before an approval. Any conversation could have a rejection, which overrides every approval, so it fails unless it
- * has read them all. `tryToRead` comes before every other outcome, and gives up after a while.
+ * `catchUp` comes before an outcome that approves. Any conversation could have a rejection, which overrides every approval, so it fails
+ * unless it has read them all. `tryToRead` comes before every other outcome, and gives up after a while.
  */
 import { type AgentAddress, ConclaveError } from "@conclave/client";
 import { errorFields, type ExtendedEndpoint, hasCode } from "@conclave/client/extension";
@@ -44,7 +45,8 @@ export async function catchUp(
  * Reads a request's conversations as far as that is possible now. If the store is an older copy, they have a post that it lacks, such as
  * the true outcome. The endpoint then ends with `key-used-elsewhere`, and signs no second outcome. Never rejects.
  *
- * Such a post is older than this opening, so a stream that lags does not matter, and a conversation that is up to date costs no query.
+ * Such a post was made before this endpoint was opened, so a stream that lags does not matter, and a conversation that is up to date costs
+ * no query.
  */
 export async function tryToRead(endpoint: ExtendedEndpoint, { asked, recipients }: Stored): Promise<void> {
   const isOffline = () => endpoint.state.connection.state === "offline";

@@ -36,7 +36,7 @@ export async function withdrawAllOf(parts: AskingParts, user: UserAddress): Prom
 /**
  * Ends all work of the approvals for her, so that her conversations can go.
  *
- * @throws `delivery-pending` if the result of one of her requests is not handed over in time.
+ * @throws `delivery-pending` if the result of one of her requests is not handled in time, by `onApproval` or the HTTP API.
  */
 export async function releaseUser(parts: AskingParts, user: UserAddress): Promise<void> {
   const { sentRequests, asker, outbox } = parts;
@@ -48,7 +48,7 @@ export async function releaseUser(parts: AskingParts, user: UserAddress): Promis
   await outbox.takeOverPayments(user);
 }
 
-/** The app's handler may reply to her, and the approval's values name her until it has finished. */
+/** The app's handler may reply to her, and the approval's stored records name her until it has finished. */
 async function untilHandedOver(parts: AskingParts, user: UserAddress): Promise<void> {
   for (let waitedMs = 0; ; waitedMs += HAND_OVER_MS.poll) {
     const waiting = await someResultOf(parts, user);

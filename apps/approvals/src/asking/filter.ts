@@ -1,6 +1,6 @@
 /**
- * The endpoint's values and the receipt store both list approvals, and must select the same ones. So both use this filter, made from the
- * options of `listApprovals`.
+ * Approvals are listed from the endpoint's own store or, in a Durable Object, from its SQL tables of receipts. Both must select the same
+ * ones. So both use this filter, made from the options of `listApprovals`.
  */
 import type { Party } from "@conclave/client/app";
 import { END_OF_TIME, invalidOptions, optionCheck } from "@conclave/client/extension";

@@ -1,6 +1,7 @@
 /**
- * An agent's own code and the callers of its HTTP API must not reach each other's requests. So each request has an *owner*, and these
- * functions make, withdraw and find one for a given owner. They validate the arguments, and the `Asker` does the rest in the background.
+ * An agent's own code and the callers of its HTTP API must not reach each other's requests. So each request has an *owner*, `app` or
+ * `http`. These functions make, withdraw and find one for a given owner. They validate the arguments, and the `Asker` does the rest in the
+ * background.
  */
 import { abortable, type ExtendedEndpoint, invalidOptions, optionCheck, sortable } from "@conclave/client/extension";
 import type { Owner } from "../statements/rules/status.js";
@@ -76,7 +77,7 @@ export async function withdrawAs(
   const found = await sentRequests.getWhenCreated(owner, parseKey(key));
   if (found.ending === undefined)
     await tryToRead(endpoint, { asked: found, recipients: await sentRequests.recipientsOf(found) });
-  // During the reading, the request may have ended, and an object may have deleted its values.
+  // During the reading, the request may have ended, and a Durable Object may have deleted its records.
   if ((await sentRequests.getWhenCreated(owner, key)).ending === undefined) {
     const conclusion = withdrawal(found.request, endpoint.now());
     await storeOutcome(parts, found, conclusion, (conclusion.outcome === "withdrawn" && note) || null);
@@ -94,7 +95,7 @@ export async function findAs(
   return asked && askedApprovalOf(parts, await expiredIfDue(parts, asked));
 }
 
-/** Lists the approvals of the owner `app` where no receipt store has them. */
+/** Lists the approvals of the owner `app` from the endpoint's key-value store, its *values*. It is for an agent without a receipt store. */
 export async function* listOfValues(parts: AskingParts, filter: Filter): ApprovalListing {
   const { status, to, since, until } = filter;
   const index = status === "open" ? INDEX.open : to === undefined ? INDEX.all : INDEX.to(to);

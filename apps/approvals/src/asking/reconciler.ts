@@ -1,6 +1,6 @@
 /**
- * An asker can crash between any two steps of an approval. So no code runs the steps in a row: a reconciliation loop compares the stored
- * state with the goal. Start at `Reconciler.run`.
+ * An agent that asks for an approval can crash between any two steps of it. So no code runs the steps in a row: a reconciliation loop
+ * compares the stored state with the goal. Start at `Reconciler.run`.
  *
  * It reads the stored state, asks the `Planner` which step is missing, executes it, and repeats until none is left. A step may
  * give the request to the outbox, check a signer, or sign the outcome. One such run is a *pass*. Every step is idempotent, so a
@@ -130,6 +130,7 @@ export class Reconciler {
       await this.#endpoint.clock.withDeadline(STEP_LIMIT, closed, (signal) => this.#execute(step, stored, signal));
       this.#planner.record(step, "done");
     } catch (cause) {
+      // These two steps come only before an outcome that approves. So the error tells the app why enough approvals have no effect.
       const keepsOpen =
         (step.kind === "catch-up" || step.kind === "check") && !hasCode(cause, "closed") && !closed.aborted;
       const thrown = keepsOpen ? notApproved(stored.asked, cause) : cause;

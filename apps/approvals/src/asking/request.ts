@@ -1,6 +1,7 @@
 /**
- * An agent needs a person's or another program's consent before it acts. These public functions request, withdraw, find and list
- * approvals. They act for the owner `app`, and so cannot reach a request that came over HTTP. `owned_requests.ts` does the work.
+ * An agent needs a person's or another program's consent before it acts. These public functions request, withdraw, find and list approvals.
+ * They act for the agent's own code, the *owner* `app`, and so cannot reach a request that came over HTTP. `owned_requests.ts` does the
+ * work.
  */
 import type { Endpoint } from "@conclave/client";
 import type { Party } from "@conclave/client/app";

@@ -1,6 +1,6 @@
 /**
- * The outbox knows users and devices, and nothing of an approval's contents. This file joins the two: it gives the outbox an approval's
- * entries, makes their posts, and reports how far they have come.
+ * The outbox, which brings a post to all devices of a user, knows nothing of an approval's contents. This file joins the two: it gives the
+ * outbox an approval's entries, makes their posts, and reports how far they have come.
  */
 import { type AgentAddress, type Content, withContext } from "@conclave/client";
 import type { Party } from "@conclave/client/app";
@@ -25,6 +25,7 @@ export interface SendingParts {
   readonly limits: ApprovalLimits;
 }
 
+/** Whose daily budget of bytes pays for an approval's posts. */
 const payerOf = (endpoint: ExtendedEndpoint, { request, causedBy }: Asked): Party =>
   causerOf(request.statement.payload.to, causedBy) ?? endpoint.address;
 
@@ -108,6 +109,7 @@ export function statementSource(
       payer,
       state: { kind: "asked" },
     } as const;
+    // Stores the recipient, unless it is stored already.
     await sentRequests.changeRecipient(recipient, (stored) => stored);
     // Whoever ends a request reads its recipients afterwards. So the device gets the outcome, or it does not get the request.
     if ((await sentRequests.get(key)).ending !== undefined) return undefined;

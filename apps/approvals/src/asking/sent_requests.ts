@@ -1,10 +1,10 @@
 /**
- * A request must survive a restart of its asker. This is the repository of the approval requests that this endpoint has sent. It has two
- * tables: one `Asked` for each request, and one `Recipient` for each device that a request goes to. `asking/rules/asked.ts` defines both
- * records and their indexes.
+ * A request for approval must survive a restart of the agent that has asked. This is the repository of the approval requests that this
+ * endpoint has sent. It has two tables: one `Asked` for each request, and one `Recipient` for each device that a request goes to.
+ * `asking/rules/asked.ts` defines both records and their indexes.
  *
- * It also enforces the limits for each causer and addressee when a request is created, and notifies listeners of changes. With a
- * `ReceiptKeeper`, an approval that has left the tables is read from there.
+ * It also limits the open requests of each addressee, and of each *causer*: the user or agent whose act has led to a request. It notifies
+ * listeners of changes. With a `ReceiptKeeper`, an approval that has left the tables is read from there.
  */
 import { type AgentAddress, ConclaveError } from "@conclave/client";
 import type { Party } from "@conclave/client/app";
@@ -56,13 +56,16 @@ export class SentRequests {
   readonly #endpoint: ExtendedEndpoint;
   readonly #limits: ApprovalLimits;
   readonly #budget: Budget | undefined;
-  /** The quota of the values refuses only new requests, so that an open one can always end. */
+  /** The same table as `#asked`, but under the store's quota. That refuses only new requests, so that an open one can always end. */
   readonly #newlyAsked: Table<Asked>;
   readonly #asked: Table<Asked>;
   readonly #recipients: Table<Recipient>;
   readonly #listeners = new Set<Listener>();
   readonly #creations = new KeyedQueue<string>();
-  /** The indexes of the limits of the requests that are not stored yet, by key. Calls that run side by side must count each other. */
+  /**
+   * For the key of each request that is not stored yet, the indexes whose limits it counts against. Calls that run side by side must count
+   * each other.
+   */
   readonly #making = new Map<string, readonly string[]>();
 
   constructor(

@@ -1,6 +1,6 @@
 /**
- * An asker must know that no decision is still on its way. This function waits until a direct conversation is read to its end, or says why
- * it cannot be.
+ * Before an agent signs the outcome of an approval, it must know that no decision is still on its way. This function waits until a direct
+ * conversation is read to its end, or says why it cannot be.
  */
 import type { AgentAddress } from "@conclave/client";
 import { backoffMs, type ExtendedEndpoint } from "@conclave/client/extension";

@@ -1,6 +1,6 @@
 /**
- * A device that is away must not hold up its user's other devices. So each has a queue of its own. This class posts what waits in one, as
- * far as the device has room. One instance makes one attempt. Start at `DeviceQueue.post`.
+ * A device that is away must not hold up its user's other devices. So each has its own queue of requests, outcomes and replies. This class
+ * posts what waits in one, as far as the device has room. One instance makes one attempt. Start at `DeviceQueue.post`.
  */
 import { type AgentAddress, ConclaveError, type Content } from "@conclave/client";
 import type { Device } from "@conclave/client/app";
@@ -31,7 +31,7 @@ const POST_LIMIT = {
   late: () => new ConclaveError("network-unavailable", "the deployment does not answer", { retryable: true }),
 };
 
-/** A daily quota for the bytes that each payer causes. */
+/** A daily quota for the bytes that each *payer* causes: the user or agent that a post is charged to. */
 export interface Budget {
   allows(payer: Payer, kind: Kind): boolean;
   /** Counts a post that is stored. */
@@ -66,9 +66,11 @@ export interface OutboxParts {
 
 /** The device of one attempt. */
 export interface Target {
+  /** The name of the *mailbox*, the outbox's record for this device's user or agent. */
   readonly box: string;
   readonly device: AgentAddress;
   readonly state: Device["state"];
+  /** Whether the device has just confirmed a post, and so is online. */
   readonly isPresent: boolean;
   /** The most posts of this attempt. */
   readonly batch: number;
@@ -86,7 +88,7 @@ export class DeviceQueue {
   readonly #store: OutboxStore;
   readonly #parts: OutboxParts;
   readonly #target: Target;
-  /** Read when the first entry needs them. */
+  /** What decides how much room the device has. It is read when the first entry needs it. */
   #facts: DeviceFacts | undefined;
   readonly #posted: Kind[] = [];
   /** The obstacle of the most urgent entry that is left. */
@@ -143,7 +145,7 @@ export class DeviceQueue {
     const endpoint = this.#endpoint;
     const { device, isPresent } = this.#target;
     if (this.#facts === undefined) {
-      // An object knows the posts of a conversation only when it has loaded it, which this call does.
+      // A Durable Object knows the posts of a conversation only when it has loaded it, which this call does.
       const needsState = kind === "request" || endpoint.conversationCache !== undefined;
       const readState = needsState
         ? await endpoint.clock.withDeadline(POST_LIMIT, undefined, (signal) => endpoint.readState(device, signal))

@@ -54,10 +54,12 @@ export class FanOut {
    */
   async run(to: Party, { since, heard }: Lookup): Promise<unknown> {
     const store = this.#store;
+    // The mailbox has the devices that the last lookup has found.
     const mailbox = await store.mailboxOf(to);
     // Before the lookup, whose answer may be too old for a later entry.
     const unassigned = (await store.unsettledIn(mailbox.box)).filter(({ stage }) => stage === "unassigned");
     if (unassigned.length === 0 && (await store.someEntryIn(mailbox.box)) === undefined) return undefined;
+    // Also without a new request, the list is refreshed after a failed lookup, and once a day (the *review*).
     const isReview = hasFailed(mailbox) || isReviewDue(mailbox, this.#endpoint.now());
     const times = [
       since,

@@ -1,10 +1,11 @@
 /**
- * The engine sends a post to one conversation. But a request must reach every device that a user has while it is open, also a new one or
- * one that is away. This outbox stores an *entry* for each request, outcome and reply, and brings it to those devices. Start at
+ * The client sends a post to one conversation. But a request for approval must reach every device that a user has while it is open, also a
+ * new one or one that is away. This outbox stores an *entry* for each request, outcome and reply, and brings it to those devices. Start at
  * `Outbox.add`, and then at `#follow`.
  *
- * A request passes two stages. `FanOut` looks up the user's devices, and queues it for each. `Sender` posts what each device
- * can take. An outcome or a reply names its devices and skips the first stage, so it never waits for the Registry.
+ * A request passes two stages. `FanOut` looks up the user's devices, and queues it for each. `Sender` posts what each device can take. An
+ * outcome or a reply names its devices and skips the first stage, so it never waits for the Registry. For each user or agent, a *mailbox*
+ * records the devices and why they wait.
  *
  * This file decides when a stage runs: when an entry is added, and when a device appears, returns, is accepted or has room. A timer
  * covers failures, and the changes that cause no event. No lock is needed, because every tab makes the same posts with the same keys.
@@ -41,7 +42,7 @@ const STORED: Lookup = { since: -Infinity, heard: [] };
 const ENDED_BY = {
   connection: ["pending", "network"],
   contacts: ["blocked", "unreadable"],
-  // An object gets every event of its conversations, but another endpoint may have been open without an outbox.
+  // A Durable Object gets every event of its conversations, but another endpoint may have been open without an outbox.
   missed: ["pending", "network", "blocked", "unreadable", "away", "unaccepted", "suspended", "refused", "no-device"],
 } as const;
 
@@ -68,6 +69,7 @@ export class Outbox {
   /** What the next lookup of each destination must satisfy. */
   readonly #wanted = new Map<Party, Lookup>();
   readonly #resumptions = new KeyedQueue<Obstacle>();
+  /** The `order` of the newest entry, so that two entries of one millisecond keep their order. */
   #lastOrder = 0;
 
   constructor(parts: OutboxParts) {
@@ -93,7 +95,7 @@ export class Outbox {
   /**
    * Resolves when the entry is stored, unless its key has one. It is posted in the background.
    *
-   * @throws if the store fails, and `quota-exceeded` for a message if the values are full.
+   * @throws if the store fails, and `quota-exceeded` for a message if the store's quota is used up.
    */
   async add(given: NewEntry): Promise<FirstAttempt> {
     const { to, payload } = given;
@@ -132,7 +134,7 @@ export class Outbox {
     }
   }
 
-  /** A device has said hello. It gets its user's entries if the Registry lists it for that user. */
+  /** A device has announced itself with a `hello` post. It gets its user's entries if the Registry lists it for that user. */
   async welcome(device: AgentAddress): Promise<void> {
     const { clock } = this.#endpoint;
     const isRepeated = this.#welcomed.has(device, clock.monotonic());
@@ -148,7 +150,7 @@ export class Outbox {
     return obstacleOf(await this.#store.mailboxOf(to));
   }
 
-  /** When the endpoint must be open for a retry. The daily review waits for the next opening. */
+  /** When the endpoint must be open for a retry. The daily lookup of new devices waits until it is open anyway. */
   dueAt(): Promise<number> {
     return firstTime(this.#endpoint, INDEX.due);
   }

@@ -8,7 +8,7 @@ import { scan, Table } from "../tables/table.js";
 import { INDEX, indexesOfEntry, type Kind, nameOf, type OutboxEntry } from "./rules/entry.js";
 import { type Attempt, indexesOfMailbox, type Mailbox, newMailbox } from "./rules/mailbox.js";
 
-/** The keys of all its values begin so. */
+/** All keys of the outbox in the endpoint's key-value store begin so. */
 export const OUTBOX_PREFIX = "delivery/";
 
 const nameOfEntry = ({ box, payload, key }: OutboxEntry): string => nameOf(box, payload.kind, key);
@@ -21,7 +21,7 @@ export async function boxOf(to: Party): Promise<string> {
   return toBase64url(new Uint8Array(hash, 0, 16));
 }
 
-/** Only a new message counts against the quota of the values. Everything else belongs to work that the quota has admitted. */
+/** Only a new message counts against the store's quota. Everything else belongs to work that the quota has admitted. */
 export class OutboxStore {
   readonly entries: Table<OutboxEntry>;
   readonly mailboxes: Table<Mailbox>;

@@ -1,6 +1,7 @@
 /**
- * A result must not wait for the Registry, so the outbox posts in a second stage that makes no lookup. It works off the queues of one
- * user's devices, records what is left, and reports when none takes anything. Start at `Sender.attempt`.
+ * Only a request needs a lookup of the user's devices in the Registry, and an outcome or a reply must not wait for one. So the outbox posts
+ * in this second stage, which makes no lookup. It works off the queues of one user's devices, records what is left, and reports when none
+ * takes anything. Start at `Sender.attempt`.
  */
 import { type AgentAddress, ConclaveError } from "@conclave/client";
 import type { Party } from "@conclave/client/app";
@@ -20,6 +21,7 @@ export class Sender {
   readonly #endpoint: ExtendedEndpoint;
   readonly #store: OutboxStore;
   readonly #parts: OutboxParts;
+  /** The devices that have just confirmed a post, and so are online. They get more posts at once. */
   readonly #present = new RecentSet<AgentAddress>(PRESENT_MS);
 
   constructor(parts: OutboxParts, store: OutboxStore) {
@@ -42,6 +44,7 @@ export class Sender {
     const endpoint = this.#endpoint;
     const store = this.#store;
     const mailbox = await store.mailboxOf(to);
+    // The entries that have their devices, and have had no attempt yet.
     const fresh = (await store.unsettledIn(mailbox.box)).filter(({ stage }) => stage === "assigned");
     const listed = isUser(to) ? await this.#parts.directory.stored(to) : [{ agent: to, state: "active" } as const];
     const post = (device: AgentAddress): Promise<QueueResult> => {

@@ -1,6 +1,7 @@
 /**
- * A request, a decision or an outcome must reach its consumer, whoever else reads the inbox. This class delivers them at least once.
- * Each has its own signature, so it is delivered as soon as it can be read, even before its post is certified.
+ * A request, a decision or an outcome (a *statement*) must reach the code that stores it, even if other code of the app reads the
+ * endpoint's inbox first. This class delivers them at least once. Each has its own signature, so it is delivered as soon as it can be read,
+ * even before both sides have confirmed (*certified*) its post.
  *
  * New posts come from the endpoint's events, and from a cursor of the client's `PostReader`. Other code may have acknowledged a post before this reader started, so
  * `catchUp` also scans each history from a stored cursor. A Durable Object has no such other code, and skips the scan.
@@ -8,7 +9,7 @@
 import { type Address, type AgentAddress, type ContentReading, type Post, readContent } from "@conclave/client";
 import { CoalescingTask, type ExtendedEndpoint, isAgent, type PostReader } from "@conclave/client/extension";
 
-/** How many uncertified posts a reader remembers. An author can replace its notice without end, and none of those is ever certified. */
+/** How many uncertified posts a reader remembers. An author can replace such a post without end, and none of those is ever certified. */
 const TAKEN_MAX = 4_096;
 
 /** How many posts of a history the consumer gets at once, so that it can choose their order. */
@@ -115,6 +116,7 @@ export class StatementReader {
   /** The same for the certified posts of some agents. */
   async takeCertified(agents: readonly AgentAddress[]): Promise<boolean> {
     const { conversationCache, values } = this.#endpoint;
+    // Only a Durable Object has a `conversationCache`.
     if (conversationCache) return agents.length === 0 || this.#readInbox(agents);
     let isDone = true;
     for (const agent of agents)
@@ -164,7 +166,7 @@ export class StatementReader {
     return isDone;
   }
 
-  /** Skips a hello, which needs the network. Resolves with `false` after a failure. */
+  /** Skips a device's `hello`, because handling that needs the network. Resolves with `false` after a failure. */
   async #takeStatement(post: Post & { readonly address: Address }, isCertified: boolean): Promise<boolean> {
     return !isStatement(post) || (await this.tryTake(post, isCertified)) !== undefined;
   }

@@ -3,8 +3,8 @@
  * its own signature. This file signs and verifies them with the endpoint's key and its pinned Registry key. `makeReceipt` bundles them into
  * one file, with the Registry's timestamp.
  *
- * The checks are in `statements/rules/check.ts`. This file supplies them with the endpoint's Ed25519 functions and pinned Registry
- * key.
+ * A statement carries its signer's *card*: the Registry's certificate of that agent's name and key. The checks are in
+ * `statements/rules/check.ts`.
  */
 import { type AgentAddress, ConclaveError } from "@conclave/client";
 import {

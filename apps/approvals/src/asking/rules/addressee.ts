@@ -1,4 +1,7 @@
-/** An asker wants to know why a person has not answered. This rule sums up the progress on her devices in one state. Does no I/O. */
+/**
+ * An agent that has asked a person for an approval wants to know why she has not answered. This rule sums up the progress on her devices in
+ * one state. Does no I/O.
+ */
 import type { Party } from "@conclave/client/app";
 import type { Obstacle } from "../../delivery/rules/mailbox.js";
 import type { WaitReason } from "../../delivery/rules/wait.js";

@@ -1,6 +1,6 @@
 /**
- * An asker can crash at any moment, so all that it knows of a request is stored. This file has the records, their state transitions as pure
- * functions, and their secondary indexes. A *pass* is one run of the reconciler over one approval.
+ * An agent that asks for approvals can crash at any moment, so all that it knows of a request is stored. This file has the records, their
+ * state transitions as pure functions, and their secondary indexes. A *pass* is one run of the reconciler over one approval.
  *
  * The store applies each change in one transaction with its indexes. So any number of processes may work on one approval.
  */
@@ -21,14 +21,15 @@ export interface Asked {
   readonly request: Checked<RequestPayload>;
   /** The request's files, with their addresses and keys. */
   readonly files: readonly FilePart[];
-  /** Absent if an earlier release has stored the request. */
+  /** Who made it: the agent's own code, or a caller over HTTP. Absent if an earlier release has stored the request. */
   readonly owner?: Owner | undefined;
   /** Whom the app has named as the request's cause. */
   readonly causedBy?: Party | undefined;
+  /** The signed outcome, with the decisions that counted. Absent while the request is open. */
   readonly ending?: Ending;
   /** The next scheduled pass. Absent once the outbox has the outcome. */
   readonly pass?: Due | undefined;
-  /** Present from the end until an `ApprovalAgent` has handed the result to its owner. */
+  /** When to give the result to `onApproval` or the HTTP API. Present from the end until an `ApprovalAgent` has done so. */
   readonly handOver?: Due | undefined;
 }
 
@@ -36,6 +37,7 @@ export interface Asked {
 export interface Recipient {
   /** The approval's key. */
   readonly key: string;
+  /** The request's hash. */
   readonly id: string;
   readonly addressee: Party;
   readonly device: AgentAddress;
@@ -61,7 +63,7 @@ export const newAsked = (given: Pick<Asked, "request" | "files" | "owner" | "cau
   pass: { at: 0, attempts: 0 },
 });
 
-/** Whose limits a request counts against. It is `undefined` for a team's request without `causedBy`, for which the asker pays. */
+/** The *causer*: whose limits a request counts against. A team's request without `causedBy` has none, and the asker pays. */
 export const causerOf = (to: readonly Party[], causedBy: Party | undefined): Party | undefined =>
   causedBy ?? (to.length === 1 ? to[0] : undefined);
 
@@ -125,7 +127,9 @@ export const INDEX = {
   /** The open ones, by their deadline. */
   openFor: (addressee: Party) => `${SORTED}open-for/${encodeURIComponent(addressee)}/`,
   causedBy: (causer: Party) => `${SORTED}caused-by/${encodeURIComponent(causer)}/`,
+  /** By the time of the next pass. */
   due: `${SORTED}due/`,
+  /** The results that wait for `onApproval` or the HTTP API, by the time of the next attempt. */
   handOver: `${SORTED}hand-over/`,
 } as const;
 

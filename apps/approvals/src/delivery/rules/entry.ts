@@ -9,7 +9,10 @@ import { type AgentAddress, type Content, type UserAddress, withContext } from "
 import type { Party } from "@conclave/client/app";
 import { DAY_MS, isUser, readContext, sortable } from "@conclave/client/extension";
 
-/** Whose budget pays for a post. A user has a second budget, for the devices that others need not pay for. */
+/**
+ * Whose daily budget of bytes pays for a post. A user has a second budget. It pays when another's request also goes to her idle or later
+ * devices, so that she cannot use up the other's budget.
+ */
 export type Payer = Party | `devices of ${UserAddress}`;
 
 /**
@@ -23,7 +26,10 @@ export type Kind = (typeof KINDS)[number];
 /** How long a message or an outcome waits for a device that is away. After this time, the Registry calls the device idle. */
 export const KEEP_MS = 30 * DAY_MS;
 
-/** An approval's statements are stored once, however many addressees it has. `approval` is its key. */
+/**
+ * An entry only refers to the signed request or outcome, which is stored once, however many addressees it has. `approval` is the approval's
+ * key.
+ */
 export interface StatementPayload {
   readonly kind: "request" | "outcome";
   readonly approval: string;
@@ -32,7 +38,7 @@ export interface StatementPayload {
 export interface MessagePayload {
   readonly kind: "message";
   readonly content: Content;
-  /** The `after` of its context in each conversation. A hash means nothing in another one. */
+  /** For each device, the hash of the post that the message answers. A hash means nothing in another conversation. */
   readonly after?: Readonly<Partial<Record<AgentAddress, string>>> | undefined;
 }
 
@@ -59,7 +65,7 @@ export interface NewEntry {
 export interface OutboxEntry extends Required<NewEntry> {
   /** The devices that have it. */
   readonly posted: readonly AgentAddress[];
-  /** The name of its mailbox: a hash of `to`, which may be too long for a key. */
+  /** The name of its *mailbox*, the record of the devices of `to`. It is a hash of `to`, which may be too long for a key. */
   readonly box: string;
   /** When it was made, on the local clock. It rises with each entry, and orders those of one kind. */
   readonly order: number;
@@ -103,7 +109,7 @@ export function withDevices(
   const { to, payer } = entry;
   const known = [...entry.posted, ...waitingDevices(entry)];
   const added = devices.filter((device) => !known.includes(device)).slice(0, Math.max(devicesMax - known.length, 0));
-  // A causer pays for the active devices that the first lookup finds, so no addressee can use up her budget.
+  // Whoever has caused the request pays for the active devices that the first lookup finds, so no addressee can use up her budget.
   const isExtra = (device: AgentAddress) => known.length > 0 || idle.includes(device);
   const payerOf = (device: AgentAddress): Payer =>
     isExtra(device) && isUser(to) && payer !== to ? `devices of ${to}` : payer;
@@ -145,7 +151,7 @@ export const INDEX = {
   due: `${SORTED}due/`,
   /** A mailbox's entries that are not `settled`, by their order. They are overdue, so a crash loses none. */
   unsettled: (box: string) => `${SORTED}due/${sortable(0)}/${box}/`,
-  /** The mailboxes that have entries, by the time of their daily review. */
+  /** The mailboxes that have entries, by the time of their daily lookup for new devices. */
   review: `${SORTED}review/`,
   /** The mailboxes in which something waits for this reason. */
   waiting: (reason: string) => `${SORTED}waiting/${reason}/`,

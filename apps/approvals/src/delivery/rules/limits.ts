@@ -1,4 +1,7 @@
-/** One party must not fill the asker's store, or the queue of another party's device. These limits meet, and a simulation makes them small, so they are one value. */
+/**
+ * One user or agent must not fill the store of an agent that asks for approvals, or the queue of somebody else's device. These limits
+ * prevent that. They are one object, so that a simulation can make them all small.
+ */
 
 export interface ApprovalLimits {
   /** The open requests that one user or agent may have caused. */

@@ -1,7 +1,7 @@
 /**
- * The outbox must not look a user up, or report an absence, anew for every request. So it keeps a *mailbox* for each user or agent: which
- * devices get its entries, what they wait for, and when to try again. The file has the record, its state transitions as pure functions, and
- * its secondary indexes. Does no I/O.
+ * The outbox brings requests and outcomes, its *entries*, to all devices of a user. It must not look the user up, or report an absence,
+ * anew for every request. So it keeps a *mailbox* for each user or agent: which devices get its entries, what they wait for, and when to
+ * try again. The file has the record, its state transitions as pure functions, and its secondary indexes. Does no I/O.
  */
 import type { AgentAddress } from "@conclave/client";
 import type { Device, Party } from "@conclave/client/app";
@@ -12,13 +12,14 @@ import type { WaitReason } from "./wait.js";
 
 const RETRY_MS = { first: 1_000, longest: DAY_MS };
 
-/** A device that is online answers within this time. An object stays awake for longer, so the report needs no wake. */
+/** A device that is online answers within this time. A Durable Object stays awake for longer, so the report needs no wake. */
 const REPORT_AFTER_MS = 8_000;
 
 export type Obstacle = WaitReason | "no-device";
 
 export interface Mailbox {
   readonly to: Party;
+  /** The mailbox's name in the store: a hash of `to`. */
   readonly box: string;
   /** The devices that get new requests, by the last lookup. */
   readonly devices: readonly AgentAddress[];
@@ -27,9 +28,9 @@ export interface Mailbox {
   /** The devices for which something waits, and why. */
   readonly waits: Readonly<Partial<Record<AgentAddress, WaitReason>>>;
   readonly retry?: Due | undefined;
-  /** When to look for devices that have not said hello, and to delete expired entries. */
+  /** The daily *review*: when to look for new devices that have not announced themselves, and to delete expired entries. */
   readonly reviewAt?: number | undefined;
-  /** Since when no device can take a request. */
+  /** Since when no device can take a request, and whether the app has been told. */
   readonly stall?: { readonly since: number; readonly isReported: boolean } | undefined;
 }
 

@@ -2,9 +2,10 @@
  * A device that is away must still have room for the outcome of each request that it got. This is the flow control that keeps that room.
  * Does no I/O.
  *
- * A conversation takes a limited number of uncertified posts, and a device that is away certifies none. So each kind of entry may
- * fill only a part of that limit, its *window*. A request gets a small one while the device is away. That leaves room for its outcome,
- * and for the requests that are open when the device returns.
+ * A post is *certified* when both sides have confirmed it. A conversation takes a limited number of uncertified posts, its `capacity`, and
+ * a device that is away certifies none. So each kind of post (request, outcome, reply) may fill only a part of that limit, its *window*. A
+ * request gets a small one while the device is away. That leaves room for its outcome, and for the requests that are open when the device
+ * returns.
  */
 import type { Device } from "@conclave/client/app";
 import type { ReadState } from "@conclave/client/extension";

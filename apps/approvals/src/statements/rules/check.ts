@@ -1,6 +1,7 @@
 /**
- * A statement counts only with its signer's signature, and a card that the Registry has signed. This file verifies who signed a statement.
- * Start at `verifyStatement`. The caller supplies Ed25519, so nothing here needs the wasm module.
+ * Anybody could claim that a person has approved. So each request, decision and outcome is a signed *statement*, with its signer's *card*:
+ * the Registry's certificate of that agent's name and key. This file verifies who signed a statement. Start at `verifyStatement`. The
+ * caller supplies Ed25519, so nothing here needs the wasm module.
  */
 import type { AgentAddress } from "@conclave/client";
 import type { Party } from "@conclave/client/app";
@@ -33,7 +34,7 @@ export interface Trust {
   readonly isSigned: IsSigned;
 }
 
-/** A statement that its `by` has signed. It is plain JSON, so it can be stored. */
+/** A statement that is signed by the user or agent in its field `by`. It is plain JSON, so it can be stored. */
 export interface Checked<Said extends Payload = Payload> {
   readonly statement: Statement<Said>;
   /** The SHA-256 of the canonical payload, in base64url. A request's hash is the id of its approval. */

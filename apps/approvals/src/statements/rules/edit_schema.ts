@@ -1,7 +1,7 @@
 /**
- * An asker limits what an approver may change, and each side must enforce the same limits. This file checks an approver's edits against a
- * subset of JSON Schema. The approver gets the schema from another agent, so the subset has no `pattern` and no `$ref`: with those, a short
- * schema can take any amount of time.
+ * The agent that asks for an approval limits what the approver may change, and each side must enforce the same limits. This file checks an
+ * approver's edits against a subset of JSON Schema. The approver gets the schema from another agent, so the subset has no `pattern` and no
+ * `$ref`: with those, a short schema can take any amount of time.
  */
 import type { EditSchema, JsonValue } from "@conclave/client";
 import { isEqual, isObject } from "@conclave/client/extension";

@@ -1,6 +1,6 @@
 /**
- * Entries of the receipt store travel in backups and to a user's new device, and anybody on the way could change them. This file has
- * their form, and verifies them. Start at `verifyEntry`.
+ * An agent's stored approvals, here *entries*, travel in backups and to a user's new device, and anybody on the way could change them. This
+ * file has their form, and verifies them. Start at `verifyEntry`.
  *
  * Each function takes any value. It throws `invalid-file`, and says why.
  */
@@ -28,7 +28,10 @@ export interface ReceiptWithFiles {
   readonly files: readonly FilePart[];
 }
 
-/** An approval that has ended; one that was open when the entry was copied; or the hash of an erased approval's key. */
+/**
+ * An approval that has ended; one that was open when the entry was copied; or the hash of an erased approval's key. `owner` says whether
+ * the agent's own code or a caller over HTTP has asked, and `isHandedOver` whether that side has finished with the result.
+ */
 export type ReceiptEntry =
   | (ReceiptWithFiles & { readonly owner: Owner | undefined; readonly isHandedOver: boolean })
   | {

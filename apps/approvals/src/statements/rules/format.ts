@@ -1,6 +1,6 @@
 /**
  * A reader accepts a post of an approval only in its exact form. This file writes the posts of approvals, which `readContent` reads. Each
- * has one of these data parts, and ends with a context. A request has its files between the two.
+ * has one of these data parts, and ends with a *context*: its time, and the post that it follows. A request has its files between the two.
  *
  *     { "conclave": "approval", "statements": [{ "card": {}, "payload": { "kind": "request" }, "jws": "…" }] }
  *     { "conclave": "hello" }

@@ -1,6 +1,7 @@
 /**
- * An asker could claim an outcome that nobody has decided. So one rule says how an outcome follows from decisions. The asker uses
- * `decisionProblem` and `outcomeOf` to end a request. A device and the checker of a receipt use `outcomeProblem` to test the asker's word.
+ * The *asker*, the agent that requests an approval, could claim an outcome that nobody has decided. So one rule says how an outcome follows
+ * from decisions. The asker uses `decisionProblem` and `outcomeOf` to end a request. A device and the checker of a receipt use
+ * `outcomeProblem` to test the asker's word.
  */
 import type { JsonValue } from "@conclave/client";
 import {
@@ -40,7 +41,7 @@ export type DecisionProblem = "other-request" | "addressee" | "late" | "edit";
 /**
  * Those of a decision, and:
  *
- * - `other-asker`: the outcome has another card than the request.
+ * - `other-asker`: the outcome has another card (the Registry's certificate of its signer) than the request.
  * - `other-decisions`: it does not name exactly these decisions.
  * - `outcome`: it does not follow from them, or from its own time.
  */

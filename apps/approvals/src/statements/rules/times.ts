@@ -1,4 +1,7 @@
-/** A statement has its times as texts, and the rules compare numbers. These functions give them in milliseconds since the epoch. */
+/**
+ * A signed request, decision or outcome (a *statement*) has its times as texts, and the rules compare numbers. These functions give them in
+ * milliseconds since the epoch.
+ */
 import type { RequestPayload } from "@conclave/client/extension";
 import type { Checked } from "./check.js";
 

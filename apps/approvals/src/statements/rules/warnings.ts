@@ -1,6 +1,6 @@
 /**
- * The text of an approval can mislead. This file words the warnings, so that the person who decides and the reader of the receipt get the
- * same sentences.
+ * The text of an approval can mislead, for example with hidden characters or letters that look like others. Each such trick is a
+ * *disguise*. This file words the warnings, so that the person who decides and the reader of the receipt get the same sentences.
  */
 import type { Disguise } from "@conclave/client/app";
 import { DISGUISE_TEXTS, disguisesIn, type RequestPayload } from "@conclave/client/extension";
