@@ -52,6 +52,7 @@ function Card({ request, words: ownWords, locale, className = "", children }: Ap
   const { signed, status, disguises } = request;
   const show = new Presenter(ownWords, locale);
   const { words } = show;
+  // The person's changes to the input, until she approves.
   const [draft, setDraft] = useState(
     new EditDraft({ input: signed.input ?? null, editable: signed.editable, disguises }),
   );

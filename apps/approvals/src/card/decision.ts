@@ -16,13 +16,15 @@ interface DecisionProps {
   /** Whether the whole request is on the page. */
   readonly isDrawn: boolean;
   readonly isBusy: boolean;
+  /** Runs `work`, and shows its progress and its error in the card. */
   readonly decide: (work: () => Promise<void>) => void;
   readonly words: CardWords;
 }
 
 /**
- * The list's `ClickGuard` counts its second from the change of the list. An asker could use that second up with a request that is slow
- * to draw. So the card also counts it from the last render in which the request was not ready.
+ * Against clickjacking, the list's `ClickGuard` disables a request's buttons for a second after it has appeared or moved. The agent that
+ * asks could use that second up with a request that is slow to draw. So the card also counts it from the last render in which the request
+ * was not ready.
  */
 function useIsSteady(props: DecisionProps): boolean {
   // `props` is a new object at each render of the card, so each one restarts the timer.

@@ -1,6 +1,6 @@
 /**
- * The card must be readable in an app that adds no CSS. These are its styles, on top of those of a value. Light and dark follow the page's
- * `color-scheme`.
+ * The card must be readable in an app that adds no CSS. These are its styles, on top of the client's `VALUE_STYLES` for JSON data. Light
+ * and dark follow the page's `color-scheme`.
  */
 
 export const CARD_STYLES = `

@@ -1,6 +1,7 @@
 /**
- * An asker that has got a successor may have lost its key to a thief, so its posts must no longer count. A page names such askers in
- * `formerly`. A service worker does not know the page's options, so this file stores the names.
+ * An agent that asks for approvals can be replaced by a *successor* with a new name and key. The old key may be stolen, so its posts must
+ * no longer count. A page names such *former askers* in the option `formerly`. A service worker does not know the page's options, so this
+ * file stores the names.
  */
 import type { AgentAddress } from "@conclave/client";
 import type { ExtendedEndpoint } from "@conclave/client/extension";

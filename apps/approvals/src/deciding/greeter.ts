@@ -1,13 +1,13 @@
 /**
- * An asker that sleeps does not notice that a user has a new device. So the device posts `hello` to it, when `needsHello` says so. The
- * asker then looks the user up, and sends the open requests.
+ * An *asker*, an agent that requests approvals, may sleep. It then does not notice that a user has a new device. So the device posts
+ * `hello` to it, when `needsHello` says so. The asker then looks the user up, and sends the open requests.
  */
 import type { AgentAddress } from "@conclave/client";
 import { errorFields, type ExtendedEndpoint, type PostWriter } from "@conclave/client/extension";
 import { helloContent } from "../statements/rules/format.js";
 import { needsHello, nextLook } from "./rules/hello.js";
 
-/** For each asker, the `openedAt` with which this device last said hello. */
+/** For each asker, the `openedAt` with which this device last said hello. That is the Registry's time of the device's visit. */
 const GREETED = "approvals/greeted/";
 
 export class Greeter {
@@ -19,6 +19,7 @@ export class Greeter {
   readonly #greeting = new Set<AgentAddress>();
   /** The id of the last hello to each asker. */
   readonly #hellos = new Map<AgentAddress, string>();
+  /** Cancels the timer of `#lookAgain`. */
   #cancelLook: (() => void) | undefined;
   #isStopped = false;
 
@@ -56,7 +57,10 @@ export class Greeter {
     this.#cancelLook?.();
   }
 
-  /** A tab that stays open reports once a day, and that may make it active again. `looks` counts the looks for that report. */
+  /**
+   * A tab that stays open tells the Registry so once a day. That may make an idle device active again, and a hello due. So this timer calls
+   * `greet` after the next report. `looks` counts the tries to find that report.
+   */
   #lookAgain(openedAt: number, looks: number): void {
     const endpoint = this.#endpoint;
     this.#cancelLook?.();

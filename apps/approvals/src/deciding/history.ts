@@ -16,6 +16,7 @@ import {
 import type { ReceivedRequests } from "./received_requests.js";
 import { cursorAt, type HistoryPage, PAGE_BYTES_MAX, parseHistoryPage } from "./rules/history_page.js";
 
+/** How long one page may take. */
 const PAGE_LIMIT = { ms: 30_000, late: () => new Error("no answer within 30 seconds") };
 
 /** How far the pages have been read. The cursor is not stored: the route can get older entries, for example from a backup. */

@@ -1,6 +1,6 @@
 /**
- * A page needs the received requests as one list that is always current. This class is that list, behind `approvals` and `useApprovals`.
- * Start at `#read`.
+ * A page needs the received requests for approval as one list that is always current. This class is that list, behind `approvals` and
+ * `useApprovals`. Start at `#read`.
  *
  * A `RequestReceiver` writes incoming requests to the store, and a `History` the ended ones. After each change, this class builds a new
  * snapshot from the store, and rereads only the changed records.
@@ -109,6 +109,7 @@ export class ApprovalList {
   #items = new Map<string, Item>();
   /** The records that have changed since they were read. */
   #stale = new Set<string>();
+  /** How many ended requests the list shows. */
   #endedMax = PAGE;
   /** Present while the app has a subscriber. */
   #page: { readonly guard: ClickGuard; subscribers: number } | undefined;
@@ -246,6 +247,7 @@ export class ApprovalList {
     };
   }
 
+  /** Whether the agent has been replaced by a successor, so that its requests can no longer be decided. */
   #isFormer(asker: string): boolean {
     return this.#formerly.includes(asker as AgentAddress);
   }
@@ -261,6 +263,7 @@ export class ApprovalList {
     let ended = 0;
     for await (const entry of scan(this.#endpoint, RECEIVED_INDEX.byEnd)) {
       if (!isListed(entry.target.slice(0, entry.target.indexOf("/")))) continue;
+      // The index has the latest end first, so it stores `END_OF_TIME` minus the end.
       if (END_OF_TIME - timeIn(entry) < now && (ended += 1) > this.#endedMax) break;
       names.add(entry.target);
     }

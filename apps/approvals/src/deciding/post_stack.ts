@@ -1,6 +1,6 @@
 /**
- * A device that returns may have hundreds of askers' posts to verify, and the person waits for the newest. So it works on one post at a
- * time for each asker, and on the newest first (LIFO).
+ * A device that returns may have hundreds of requests and outcomes to verify, and the person waits for the newest. So it works on one post
+ * at a time for each *asker*, an agent that requests approvals, and on the newest first (LIFO).
  *
  * After an absence, the open requests are behind many that have ended, and each outcome is behind its request. So in this order an
  * open request shows at once, and one that has ended does not show as open first.

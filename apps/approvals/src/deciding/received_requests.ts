@@ -1,6 +1,6 @@
 /**
- * A device must list and decide requests offline, and an asker can replace a post that is not certified. So this repository verifies each
- * request and outcome, and stores its own copy.
+ * A device must list and decide requests offline, and the agent that asks can replace its post until both sides have confirmed
+ * (*certified*) it. So this repository verifies each request and outcome, and stores its own copy.
  *
  * It also signs the device's decisions, and sends them through a transactional outbox: `decide` stores a decision before its post,
  * and `postAll` sends those that a crash has left without one.
@@ -101,7 +101,7 @@ export class ReceivedRequests {
     });
   }
 
-  /** Stores a request or an outcome, if the post's author has signed it and is no former asker. */
+  /** Stores a request or an outcome, if the post's author has signed it and has not been replaced by a successor. */
   take(post: ReadPost): Promise<void> {
     const isRequest = post.reading.approval?.statement.payload.kind === "request";
     return this.untaken.push(post.author, async () => {
@@ -197,6 +197,7 @@ export class ReceivedRequests {
     this.postAll();
     return this.#endpoint.clock.withDeadline(SENDING_LIMIT, outer, async (signal) => {
       for await (const entry of scan(this.#endpoint, RECEIVED_INDEX.byEnd)) {
+        // The index has the latest end first, so all further requests have ended too.
         if (END_OF_TIME - timeIn(entry) < this.#endpoint.now()) return;
         await abortable(this.#deciding.drained([entry.target]), signal);
         while (statusOf((await this.table.find(entry.target)) as DeliveredRequest, this.circumstances()) === "sending")

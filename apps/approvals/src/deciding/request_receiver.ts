@@ -1,8 +1,9 @@
 /**
- * Requests arrive while a page is open, and while it is closed. This class finds both kinds on an approver's device, and passes them and
- * their outcomes to `ReceivedRequests`. Start at `watch`.
+ * Requests for approval arrive while a page is open, and while it is closed. This class finds both kinds on an approver's device, and
+ * passes them and their outcomes to `ReceivedRequests`. Start at `watch`.
  *
- * If the app names its askers in `from`, this class also accepts their invitations, and lets a `Greeter` announce the device to them.
+ * An *asker* is an agent that sends such requests. If the app names its askers in `from`, this class also accepts their invitations, and
+ * lets a `Greeter` announce the device to them.
  */
 import type { AgentAddress } from "@conclave/client";
 import { type ExtendedEndpoint, isAgent, type PostReader, type PostWriter } from "@conclave/client/extension";
@@ -49,6 +50,7 @@ export class RequestReceiver {
     });
   }
 
+  /** Whether this agent's requests are wanted. */
   includes(address: string): boolean {
     return isAgent(address) && (this.#from?.has(address) ?? true);
   }
@@ -70,6 +72,7 @@ export class RequestReceiver {
     let isExpecting = this.#greeter?.isWaiting ?? false;
     if (state.isUnsettled(connection))
       for (const asker of this.#from ?? new Set(listed)) isExpecting ||= await isBehind(endpoint, asker);
+    // Each asker's own posts that are not certified yet.
     const backlogs = new Map<string, string[]>();
     for (const { address, author, postId } of endpoint.state.posts) {
       if (address !== author || !this.includes(author)) continue;

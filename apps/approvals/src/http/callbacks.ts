@@ -65,7 +65,10 @@ export class Callbacks {
     return first?.at ?? Infinity;
   }
 
-  /** Stores the callback of a request, or replaces its `state`. A request that repeats a lost one replaces that one's callback. */
+  /**
+   * Stores the callback of a request, or replaces its `state`, the caller's own text. `id` is the request's hash. A key has a second
+   * request only if the agent was replaced while the first was open. The new callback then replaces the old one.
+   */
   expect(key: string, id: string, state: string): void {
     if (!this.#storage.kv.get(HAS_TABLE_KEY)) {
       this.#storage.sql.exec(SCHEMA);

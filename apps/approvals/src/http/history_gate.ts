@@ -1,4 +1,8 @@
-/** The Worker cannot make two checks of the history route: only the agent's object sees all calls of a user, and knows the agent's options. */
+/**
+ * The history route gives a logged-in user her ended approvals. It needs a rate limit, and must refuse everybody if the agent accepts new
+ * devices by hand. Both checks are here, in the agent's Durable Object: the Worker neither sees all calls of a user, nor knows the agent's
+ * options.
+ */
 import { ConclaveError, type UserAddress } from "@conclave/client";
 import { type Answer, failure } from "@conclave/client/extension";
 import { UserRateLimit } from "./rules/user_rate_limit.js";

@@ -39,6 +39,7 @@ const BODY_BYTES_MAX = 20 * 1_048_576;
 const PAGE_LENGTH_MAX = 131_072;
 const LISTS_MAX = 8;
 
+/** A request's *owner* is who made it: the agent's own code, or a caller over HTTP. */
 export const ALL_OWNERS: readonly Owner[] = ["app", "http"];
 
 type Body = ReadableStream<Uint8Array> | null;
@@ -48,6 +49,7 @@ type Host = AgentHost<{ readonly parts: ApprovalParts; readonly listing: Listing
 export class HttpApprovals {
   readonly callbacks: Callbacks;
   readonly #host: Host;
+  /** Finds and lists approvals, open and ended. */
   readonly #kept: KeptApprovals;
   readonly #operator: OperatorCalls;
   readonly #longPolls = new LongPolls();

@@ -1,6 +1,6 @@
 /**
- * A restored Registry lacks an agent that is younger than the backup. That agent still opens and posts, but a new device cannot find it.
- * This check makes the restore of its receipts fail, so that the operator learns of it.
+ * After the Registry is restored from a backup, it lacks every agent that has registered since. Such an agent still opens and posts, but a
+ * new device cannot find it. This check makes the restore of its receipts fail, so that the operator learns of it.
  */
 import { ConclaveError } from "@conclave/client";
 import type { ExtendedEndpoint } from "@conclave/client/extension";

@@ -34,11 +34,13 @@ const askerAndText: DescribePost = (post, from) => {
 /** Stores the known askers' new requests and outcomes, and finds each post whose request this device can still decide. */
 export async function openRequests(endpoint: Endpoint, known: ReadonlySet<AgentAddress>): Promise<OpenPosts> {
   const parts = approvalPartsOf(endpoint);
+  // The agents that a successor has replaced. Their keys may be stolen.
   const former = await parts.formerAskers.get();
   const trusted = new Set([...known].filter((agent) => !former.includes(agent)));
   await new RequestReceiver(parts, trusted).catchUp();
   const open = new Set<string>();
   for await (const entry of scan(parts.endpoint, RECEIVED_INDEX.byEnd)) {
+    // The index has the latest end first, so all further requests have ended too.
     if (END_OF_TIME - timeIn(entry) < endpoint.now()) break;
     const { delivered, own, endings } = (await parts.receivedRequests.table.find(entry.target)) as DeliveredRequest;
     if (own === undefined && endings.length === 0 && delivered.post !== undefined) open.add(delivered.post);

@@ -1,6 +1,6 @@
 /**
- * An `ApprovalAgent` has more of a user than an `AgentObject` erases: her open requests, the posts that wait for her, and her receipts.
- * The requests must end before her conversations go, and the receipts go last. This file keeps that order.
+ * When a user is erased, an `AgentObject` deletes her conversations. An `ApprovalAgent` has more of her: her open requests, the posts that
+ * wait for her, and her receipts. The requests must end before her conversations go, and the receipts go last. This file keeps that order.
  */
 import type { Erased, Erasure, ErasureShare } from "@conclave/client/extension";
 import { releaseUser, withdrawAllOf } from "../asking/erasure.js";
@@ -54,7 +54,7 @@ export class ApprovalEraser {
     let receipts = 0;
     for (const { key, to } of this.#store.scan({ of: { to: user } })) {
       if (to.length > 1) kept.push(key);
-      // Only a request that the app has made during this call is still in the values.
+      // Only a request that the app has made during this call is still in the agent's own store.
       if (to.length > 1 || !withReceipts || (await this.#parts.sentRequests.has(key))) continue;
       this.#store.erase(await hashOfKey(key), key);
       if ((receipts += 1) === ERASED_AT_ONCE) break;

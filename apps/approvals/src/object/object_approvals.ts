@@ -39,6 +39,7 @@ export interface OpenApprovals extends OpenExtension, Pick<Opening, "former"> {
 }
 
 export class ObjectApprovals implements AgentExtension {
+  /** Finds and lists approvals, and keeps the receipt store in step with the agent's own store. */
   readonly kept: KeptApprovals;
   readonly operator: OperatorCalls;
   readonly http: HttpApprovals;
@@ -60,6 +61,7 @@ export class ObjectApprovals implements AgentExtension {
     this.http = new HttpApprovals(host, this.kept, this.operator, () => app.approvalCallback());
   }
 
+  /** Called each time the agent wakes. `opening` has its new endpoint, and in `former` the agents that it has replaced. */
   async open(opening: Opening): Promise<OpenApprovals> {
     const { former, isUpgrade, runExclusive } = opening;
     const { kept, http } = this;

@@ -1,4 +1,7 @@
-/** Others can cause approvals as they can cause replies. So the outbox of approvals pays from the same daily quotas as the replies. */
+/**
+ * A sender could use up an agent's quota at the deployment by provoking requests for approval. An `AgentObject` has daily budgets against
+ * that for its replies, one for each user or agent. This adapter charges the posts of approvals to the same budgets.
+ */
 import type { Content, UserAddress } from "@conclave/client";
 import type { ReplyBudget } from "@conclave/client/extension";
 import type { Budget } from "../delivery/device_queue.js";
@@ -20,7 +23,7 @@ export class PostBudget implements Budget {
     this.#replies.charge(payer, kind === "message" ? "message" : "other", content);
   }
 
-  /** Deletes a user's second budget. The `AgentObject` deletes her first. */
+  /** Deletes a user's second budget, which pays for the posts to her idle and later devices. The `AgentObject` deletes her main budget. */
   forgetDevicesOf(user: UserAddress): void {
     this.#replies.forget(`devices of ${user}` satisfies Payer);
   }

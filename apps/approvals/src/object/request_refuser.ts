@@ -2,8 +2,8 @@
  * An `ApprovalAgent` asks for approvals, but decides none. Somebody who asks it by mistake would wait until the request expires, so it
  * refuses such requests at once.
  *
- * The answer is an ordinary rejection with a note. It is sent as the reply to the request's post, and nothing is stored in the
- * endpoint's values.
+ * The answer is an ordinary rejection with a note. It is sent as the reply to the request's post, and nothing is stored in the endpoint's
+ * key-value store.
  */
 import { ConclaveError, type Content, type Message, readContent } from "@conclave/client";
 import type { MessageContext } from "@conclave/client/app";

@@ -1,10 +1,10 @@
 /**
  * When an approval ends, the call that asked for it is long over, and the object may be reset at any time. This file delivers each result
- * to its owner at least once: to the HTTP API, or to `onApproval`, whose reply it posts. Start at `handleAll`.
+ * at least once to the side that asked, its *owner*: to the HTTP API, or to `onApproval`, whose reply it posts. Start at `handleAll`.
  *
- * The index `handOver` is a durable queue of the undelivered results, sorted by due time. Causers are served round robin. The
- * retry is scheduled before the handler runs and removed after it has succeeded, so a crash loses no result. A receipt is stored
- * as soon as its approval has ended, and is dated before the handler runs.
+ * The index `handOver` is a durable queue of the undelivered results, sorted by due time. The users and agents that have caused the
+ * requests (*causers*) are served round robin. The retry is scheduled before the handler runs and removed after it has succeeded, so a
+ * crash loses no result. A receipt is stored as soon as its approval has ended, and gets the Registry's timestamp before the handler runs.
  */
 import type { Reply } from "@conclave/client/app";
 import {
@@ -94,7 +94,7 @@ export class ResultDispatcher implements WorkQueue {
     return Date.now() + (waitMs < -OVERDUE_WAIT_MS ? OVERDUE_WAIT_MS : waitMs);
   }
 
-  /** A result can wait long behind the app's handlers. A backup or a successor must find its receipt meanwhile. */
+  /** A result can wait long behind the app's handlers. A backup, or an agent that replaces this one, must find its receipt meanwhile. */
   async #writeReceipts(): Promise<void> {
     for (const key of this.#changedKeys) {
       this.#changedKeys.delete(key);
@@ -123,7 +123,7 @@ export class ResultDispatcher implements WorkQueue {
     if (!isHandedOver(stage) && belongsTo(asked, "http")) this.#handlers.onHttpResult(key);
     if (!isHandedOver(stage) && belongsTo(asked, "app")) await this.#callApp(key, asked);
     await this.#kept.handedOver(this.#parts, asked);
-    // The values stay until the outbox has the outcome.
+    // The reconciler has yet to give the outbox the outcome. So the approval's records stay, and a later attempt deletes them.
     if (asked.pass !== undefined)
       await this.#parts.sentRequests.change(key, (stored) => handingOver(stored, this.#parts.endpoint.now()));
   }

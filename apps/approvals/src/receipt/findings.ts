@@ -71,8 +71,8 @@ function confusions(signers: readonly Party[]): string[] {
 }
 
 /**
- * The outcome names the payloads of decisions, not their cards. So a user can sign a counted decision again on a later device, and
- * the sentence must not blame the asker alone.
+ * The outcome names the payloads of decisions, not their signers' cards (the Registry's certificates). So a user can sign a counted
+ * decision again on a later device, and the sentence must not blame the asker alone.
  */
 function lateSigners({ decisions, outcome }: VerifiedReceipt): string[] {
   const endedMs = Date.parse(outcome.statement.payload.at);
@@ -170,7 +170,10 @@ function wording({ request, decisions }: VerifiedReceipt): Doubted[] {
   return details.length === 0 ? [] : [{ ...asked, support: "partial", answer: "Take care", details, warnings }];
 }
 
-/** Warns of each file that was not compared, so that a reader does not take it as verified. */
+/**
+ * Warns of each file that was not compared, so that a reader does not take it as verified. `strays` are supplied files that the request
+ * does not name.
+ */
 function files({ files, strays }: FileMatching): Doubted[] {
   if (files.length + strays.length === 0) return [];
   const found = (support: Finding["support"], answer: string, doubt: string): Doubted[] => [

@@ -1,4 +1,7 @@
-/** The rules for a receipt do no I/O. This file reads one from a blob, and gives those rules the wasm module's signature check. */
+/**
+ * A receipt arrives as a file from anybody, and the rules that verify it do no I/O. This module reads the file, compares its Registry key
+ * with the expected one, and runs those rules with the wasm module's signature check.
+ */
 import { abortable, loadSignatureCheck, restore } from "@conclave/client/extension";
 import { fingerprintOf, type VerifyOptions } from "@conclave/client/verify";
 import {

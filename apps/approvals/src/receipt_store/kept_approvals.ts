@@ -26,7 +26,7 @@ import type { ReceiptStore, Row } from "./receipt_store.js";
 import { askedIn, handedOver, hashOfKey, openRow, positionOf, receiptIn } from "./rows.js";
 import { hasReceipt, isHandedOver, stageOf } from "./rules/stage.js";
 
-/** After the Registry has failed to date a receipt, no hand-over waits for it during this time. */
+/** After the Registry has failed to date a receipt, no result waits for it during this time. */
 const DATING_PAUSE_MS = 60_000;
 
 type Host = AgentHost<{ readonly parts: ApprovalParts }>;
@@ -95,6 +95,7 @@ export class KeptApprovals implements ReceiptKeeper {
       state: decisions.some(({ by }) => by === address) ? "decided" : "unknown",
     });
     const addressees = row.addressees ?? row.to.map(stateOf);
+    // An open request is lost if its agent has been replaced: only that agent could end it.
     const status = result?.outcome ?? (row.asker === agent ? "open" : "lost");
     return { ...termsOf(asked.request), status, decisions, addressees, result };
   }

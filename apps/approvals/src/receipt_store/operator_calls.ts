@@ -23,7 +23,7 @@ export interface Page {
   readonly next: string | null;
 }
 
-/** `former` are the agents that this one succeeds. */
+/** An agent whose key is lost is replaced by a *successor* in the same object. `former` are the agents that this one has replaced. */
 type Host = AgentHost<{ readonly parts: ApprovalParts; readonly former: readonly AgentAddress[] }>;
 
 export class OperatorCalls {

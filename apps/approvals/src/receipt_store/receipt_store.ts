@@ -1,6 +1,7 @@
 /**
- * An agent's own store must never be copied back, or the agent could sign twice. But its receipts need a backup, and must pass to a
- * successor. So they are in the *receipt store*: plain SQL tables beside the agent's store, with one row for each approval.
+ * An agent's own store must never be copied back, or the agent could sign twice. But its receipts need a backup, and must pass to the new
+ * agent that replaces it if its key is lost. So they are in the *receipt store*: plain SQL tables beside the agent's store, with one row
+ * for each approval.
  *
  * Reading it opens no endpoint.
  */
@@ -18,7 +19,10 @@ const VERSION = 1;
 /** An index entry with this addressee stands for all approvals. */
 const EVERYBODY = "";
 
-/** The receipts' table has row ids, because SQLite packs large rows better there. */
+/**
+ * The receipts' table has row ids, because SQLite packs large rows better there. `facts` has the other fields of a `Row`, as JSON. A query
+ * repeats `stage <> 'done'` so that SQLite uses the partial index.
+ */
 const SCHEMA = `
   CREATE TABLE conclave_receipts (
     number INTEGER PRIMARY KEY, key TEXT NOT NULL UNIQUE, position TEXT NOT NULL, stage TEXT NOT NULL, asker TEXT NOT NULL,
@@ -38,6 +42,7 @@ export interface Row {
   readonly stage: Stage;
   readonly asker: AgentAddress;
   readonly to: readonly Party[];
+  /** Who made the request: the agent's own code, or a caller over HTTP. `undefined` if an earlier release has stored it. */
   readonly owner: Owner | undefined;
   readonly files: readonly FilePart[];
   /** How far the request had come when its owner got the result. A backup does not have it. */

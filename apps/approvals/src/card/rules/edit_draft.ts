@@ -20,7 +20,7 @@ const OTHER_DIGITS = /[\u0660-\u0669\u06f0-\u06f9\uff10-\uff19]/g;
 export type Control =
   { readonly kind: "text" | "number" | "json" } | { readonly kind: "choice"; readonly choices: readonly JsonValue[] };
 
-/** A field whose control is open, and the `text` in that control. */
+/** A field whose control is open, and the `text` in that control. Each invalid state is a key of `CardWords`, which explains it. */
 export type DraftField = { readonly text: string } & (
   | { readonly state: "unchanged" | "unreadable" | "ambiguous" | "notAllowed" | "misleading" }
   | { readonly state: "changed"; readonly value: JsonValue }
@@ -29,6 +29,7 @@ export type DraftField = { readonly text: string } & (
 interface Request {
   readonly input: JsonValue;
   readonly editable: { readonly [key: string]: EditSchema };
+  /** The kinds of misleading text, such as hidden characters, that the request has. An edit may add no other kind. */
   readonly disguises: readonly Disguise[];
 }
 

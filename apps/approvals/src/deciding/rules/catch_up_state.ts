@@ -1,9 +1,10 @@
 /**
  * A page must not say "no requests" while some are still arriving. This file decides whether a device's list of requests may still be
- * untrue: `ApprovalsState.isCatchingUp`. Start at `update`. Does no I/O.
+ * incomplete: `ApprovalsState.isCatchingUp`. Start at `update`. Does no I/O.
  *
- * It has hysteresis. Catching up begins only with a connection, a burst or a backlog, so a single new request causes no flicker. It
- * ends when nothing is left to read or to expect.
+ * It has hysteresis. Catching up begins only with a connection, a burst or a backlog, so a single new request causes no flicker. It ends
+ * when nothing is left to read or to expect. A *backlog* is the posts of one asking agent that this device has got, and that the two have
+ * not yet confirmed (*certified*).
  */
 import type { ConnectionEvent } from "@conclave/client";
 import { type Limits, SLEEPER_LIMITS } from "@conclave/client/extension";
@@ -25,7 +26,7 @@ export interface CatchUpFacts {
   readonly connection: Pick<ConnectionEvent, "state" | "since">;
   /** How many posts the endpoint has, and the list has not. */
   readonly untaken: number;
-  /** Whether an asker's conversation is not read to its end, or an asker has yet to answer a hello. */
+  /** Whether an asker's conversation is not read to its end, or an asker has yet to answer the `hello` that announced this device. */
   readonly isExpecting: boolean;
   /** The ids of each asker's uncertified posts, oldest first. */
   readonly backlogs: ReadonlyMap<string, readonly string[]>;
@@ -43,7 +44,7 @@ export class CatchUpState {
   readonly #longBacklog: number;
   #backlogs = new Map<string, Backlog>();
   #connectionSince: number | undefined;
-  /** Present while it is catching up. */
+  /** Present while it is catching up. `progressAt` is when something last arrived or changed. */
   #run: { readonly beganAt: number; progressAt: number } | undefined;
 
   constructor({ unfinishedPosts }: Limits) {

@@ -1,6 +1,6 @@
 /**
- * An asker chooses when a request appears or ends, so it could slide one under a finger that is on its way to another. Against such
- * clickjacking, this rule disables a request's buttons for a moment after its row has appeared or moved. Does no I/O.
+ * The agent that asks for an approval chooses when its request appears or ends, so it could slide one under a finger that is on its way to
+ * another. Against such clickjacking, this rule disables a request's buttons for a moment after its row has appeared or moved. Does no I/O.
  */
 import type { ApprovalStatus } from "./received.js";
 

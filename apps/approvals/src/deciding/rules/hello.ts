@@ -1,6 +1,7 @@
 /**
- * An asker may skip a device that is not among its user's active ones. So a device that may have dropped out announces itself with a
- * `hello`, and this rule decides when. Other visits post none, because a hello wakes the asker. Does no I/O.
+ * An *asker*, an agent that requests approvals, may skip a device that is not *active*: one of the five that its user has opened last,
+ * within 30 days. So a device that may have dropped out announces itself with a `hello`, and this rule decides when. Other visits post
+ * none, because a hello wakes the asker. Does no I/O.
  */
 import { backoffMs, DAY_MS, HOUR_MS, type ListedDevice } from "@conclave/client/extension";
 
@@ -8,8 +9,8 @@ import { backoffMs, DAY_MS, HOUR_MS, type ListedDevice } from "@conclave/client/
 const ACTIVE = { devices: 5, ms: 30 * DAY_MS };
 
 /**
- * `openedAt` is this opening of the device, and `greetedAt` the one at which it last said hello. `devices` are those of its user. All
- * times are the Registry's.
+ * `openedAt` is when the device was opened this time, and `greetedAt` when it was opened for its last hello. `devices` are those of its
+ * user. All times are the Registry's.
  */
 export function needsHello(openedAt: number, greetedAt: number | undefined, devices: readonly ListedDevice[]): boolean {
   if (greetedAt === undefined || Math.abs(openedAt - greetedAt) >= ACTIVE.ms) return true;
@@ -21,7 +22,10 @@ export function needsHello(openedAt: number, greetedAt: number | undefined, devi
 /** The exponential backoff while a daily report is overdue. */
 const OVERDUE_MS = { first: 2_000, longest: HOUR_MS };
 
-/** When to look for the device's next report. The last one is `ageMs` old, and this is look number `looks`. */
+/**
+ * An open device reports to the Registry once a day. Returns when to look for the next report. The last one is `ageMs` old, and this is
+ * look number `looks`.
+ */
 export function nextLook(ageMs: number, looks: number): { delayMs: number; isOverdue: boolean } {
   const isOverdue = ageMs >= DAY_MS;
   return { isOverdue, delayMs: isOverdue ? backoffMs(OVERDUE_MS, looks) : DAY_MS - ageMs + OVERDUE_MS.first };

@@ -1,4 +1,7 @@
-/** A device trusts nothing in an answer of the app's history route. This file parses one. Each of its entries is still to be verified. */
+/**
+ * A new device fetches its user's ended approvals from the app's history route, and trusts nothing in the answer. This file parses one
+ * page. Each of its entries is still to be verified.
+ */
 import { ConclaveError, type ErrorCode } from "@conclave/client";
 import { isObject, sortable } from "@conclave/client/extension";
 

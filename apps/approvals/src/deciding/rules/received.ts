@@ -1,9 +1,10 @@
 /**
- * A device must show a request truly, even if its asker lies. This file has the stored record of a received request, its state transitions,
- * and its status. Does no I/O.
+ * A device must show a request truly, even if its *asker*, the agent that sent it, lies. This file has the stored record of a received
+ * request, its state transitions, and its status. Does no I/O.
  *
- * A notice can be replaced or hidden, so the device keeps its own copy of each statement. The asker chooses the order of its posts,
- * so what the device shows does not depend on whether the request or the outcome came first.
+ * Until both sides have confirmed a post, its author can replace or withhold it. So the device keeps its own copy of each *statement*: a
+ * signed request, decision or outcome. The asker chooses the order of its posts, so what the device shows does not depend on whether the
+ * request or the outcome came first.
  */
 import type { AgentAddress, FilePart } from "@conclave/client";
 import type { ApprovalOutcome } from "@conclave/client/app";
@@ -36,12 +37,13 @@ export interface Delivered {
 
 export interface Received {
   readonly asker: AgentAddress;
+  /** The request's hash. */
   readonly id: string;
   /** Absent while only an outcome has come. */
   readonly delivered?: Delivered;
   /** This device's one decision. `post` is the id of its post, once that is stored. */
   readonly own?: { readonly decision: Checked<DecisionPayload>; readonly post?: string };
-  /** At most two, which already prove a lie. With `delivered`, each follows from its decisions. */
+  /** The outcomes that the asker has signed. At most two, which already prove a lie. With `delivered`, each follows from its decisions. */
   readonly endings: readonly Ending[];
   /** What the receipt of the first ending has beside its statements, once it has a date. */
   readonly dated?: Omit<Receipt, keyof Statements>;
@@ -111,7 +113,7 @@ export interface Circumstances {
   readonly isRetired: boolean;
   /** The ids of this device's posts that have not left. */
   readonly unsent: ReadonlySet<string>;
-  /** The askers that have a successor. */
+  /** The askers that a new agent has replaced. They will tell no outcome. */
   readonly formerly?: readonly AgentAddress[];
 }
 

@@ -29,6 +29,7 @@ export interface ReadBody {
 export interface Asking {
   readonly to: unknown;
   readonly options: Readonly<Record<string, unknown>>;
+  /** The caller's own text, which the callback at the request's end sends back. Without it, there is no callback. */
   readonly state: string | undefined;
 }
 

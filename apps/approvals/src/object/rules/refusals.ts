@@ -2,8 +2,8 @@
 import { DAY_MS } from "@conclave/client/extension";
 
 /**
- * How many strangers ever get a rejection. Any post makes its receiver known, with a storage quota of its own, so the others get no
- * answer. The first few are enough for a developer to see the mistake.
+ * How many strangers ever get a rejection. A post to a stranger makes it a known contact, which gets a storage quota of its own. So the
+ * others get no answer. The first few are enough for a developer to see the mistake.
  */
 const STRANGERS_MAX = 4;
 

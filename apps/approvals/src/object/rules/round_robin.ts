@@ -1,4 +1,7 @@
-/** One party's many results must not delay those of others. This round robin chooses the result that is dispatched next. Does no I/O. */
+/**
+ * The app handles the results of approvals one at a time, and the many results of one *party*, a user or an agent, must not delay those of
+ * others. This round robin chooses the result that is dispatched next. Does no I/O.
+ */
 export class RoundRobin {
   /** When each party was served last, counted in turns. */
   readonly #served = new Map<string, number>();

@@ -1,6 +1,6 @@
 /**
- * An object can be reset between any two steps of an approval, and a backup can be older than its store. So each entry of the receipt
- * store records its stage. This file has the stages, and says what a restore may do to an entry. Does no I/O.
+ * A Durable Object can be reset between any two steps of an approval, and a backup can be older than its store. So each entry of the
+ * receipt store records its stage. This file has the stages, and says what a restore may do to an entry. Does no I/O.
  *
  *     open ──► ended ──► undated ──► done
  *       └────► lost
@@ -8,7 +8,7 @@
 
 /**
  * - `open`: it has only its request.
- * - `ended`: it has its receipt, and its owner has not finished with the result.
+ * - `ended`: it has its receipt, and its *owner*, `onApproval` or the HTTP API, has not finished with the result.
  * - `undated`: the owner has finished, and the receipt waits for the Registry's date.
  * - `done`: its bytes never change again.
  * - `lost`: an agent has left it open and was replaced by a successor, and that has been reported.
@@ -49,7 +49,7 @@ export type Restored = "added" | "known" | "conflict" | "erased";
 export const provesLoss = (given: Compared, stored: Compared | "erased" | undefined): boolean =>
   given.isOwn && given.outcome !== undefined && stored === undefined;
 
-/** Decides about an entry of a backup. It replaces only a former agent's open request, and never a receipt. */
+/** Decides about an entry of a backup. It replaces only the open request of an agent that has since been replaced, and never a receipt. */
 export function restoring(given: Compared, stored: Compared | "erased" | undefined): Restored {
   if (stored === "erased") return stored;
   // The present agent has never stored this request, so nothing could end it.
