@@ -1,6 +1,7 @@
 /**
- * What runs for an endpoint must not depend on which function an app calls first. So one function, `startParts`, builds all parts
- * above the `Endpoint`, passes each what it needs, and starts them. Only public functions call `partsOf`.
+ * What runs for an endpoint must not depend on which function an app calls first. So one function, `startParts`, builds all *parts*: the
+ * objects above the `Endpoint`, such as the inbox's reader and the cache of users' devices. It passes each what it needs, and starts them.
+ * Only public functions call `partsOf`.
  */
 import type { Endpoint, ExtendedEndpoint } from "../endpoint/index.js";
 import { invalidOptions } from "../rules/errors.js";

@@ -2,9 +2,9 @@
  * An agent that waits for posts should cost nothing while none comes. `AgentObject` is the public base class that runs one in a
  * Cloudflare Durable Object. Start at `#answerWebhook` and `alarm`.
  *
- * The agent is normally asleep, which means that its endpoint is closed. When a post arrives, the deployment calls a webhook, which
- * stores the topic and sets the object's alarm. The alarm, or a call of the app, creates an `AwakeAgent`. That opens the endpoint,
- * handles the waiting work, and closes it when it is idle.
+ * The agent is normally asleep, which means that its endpoint is closed. When a post arrives, the deployment calls a webhook, which stores
+ * the topic and sets the object's alarm. The alarm, or a call of the app, creates an `AwakeAgent`. That opens the endpoint, handles the
+ * waiting work, and closes it when it is idle. One such period is an *opening*.
  */
 import { DurableObject } from "cloudflare:workers";
 import { hasCode, invalidOptions } from "../../rules/errors.js";
@@ -51,7 +51,7 @@ const ALARM_MS_MAX = 300_000;
 /** How often the alarm polls for due maintenance and work of the extension while the agent is open. */
 const POLL_MS = 10_000;
 
-/** Stored at the first opening. */
+/** What the object stores about itself at its first opening. */
 interface Identity {
   /** The runtime does not always tell an object its name. */
   readonly objectName: string;
@@ -107,8 +107,10 @@ export type AgentOptions = Omit<
  * ```
  */
 export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
+  /** Which agent this object runs, and which agents it has run before. */
   readonly #lineage = new StoredLineage(this.ctx.storage);
   readonly #schedule = new Schedule(this.ctx.storage, () => this[AGENT_EXTENSION].dueAt());
+  /** `undefined` while the agent sleeps. */
   #awake: AwakeAgent | undefined;
   /** Each opening replaces it with a log on the app's `logger`. */
   #log = createLog(undefined, this.ctx.id.name);
@@ -288,7 +290,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
       const former = [...new Set([...this.#lineage.former, ...formerly])].map((one): AgentAddress => `agent:${one}`);
       const isUpgrade = !this.#lineage.exists;
       const extension = await this[AGENT_EXTENSION].open({ endpoint, former, isUpgrade, budget, runExclusive });
-      // A successor takes its predecessor's place only when it has opened, so a mistyped name destroys nothing.
+      // An agent with a new name (see `formerly`) replaces the old one only when it has opened, so a mistyped name destroys nothing.
       if (this.#lineage.opened(agent, Date.now())) restartMaintenance(storage);
       const upkeep = new Upkeep(storage, endpoint.clock, this.#report);
       return { endpoint, parts: partsOf(endpoint), webhook: { url, signingKey }, budget, extension, upkeep };

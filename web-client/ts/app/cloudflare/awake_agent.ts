@@ -1,9 +1,9 @@
 /**
  * Cloudflare bills an object for every second in which its endpoint is open, but an agent that closes too early leaves work undone.
- * `AwakeAgent` runs one opening, and decides when it ends. Start at `#run`.
+ * `AwakeAgent` runs one *opening*, the time from waking to sleeping, and decides when it ends. Start at `#run`.
  *
- * It runs two loops: a `Server` for messages, and the extension's queue. After an idle timeout it closes the endpoint, and tells the
- * `Schedule` when to open it again. Each opening has a new instance.
+ * It runs two loops: a `Server` for messages, and the queue of the *extension*, which is the work that a subclass such as `ApprovalAgent`
+ * adds. After an idle timeout it closes the endpoint, and tells the `Schedule` when to open it again. Each opening has a new instance.
  */
 import {
   sleepOrThrow,
@@ -40,7 +40,7 @@ const OFFLINE_WAIT_MS_MAX = 60_000;
 /** How long a message waits after its first failure. The agent usually closes before that, and an alarm opens it again. */
 const FIRST_RETRY_MS = 60_000;
 
-/** Why an agent closes that gives way. That is no failure. */
+/** The reason with which `giveWay` closes the agent. It is no failure. */
 const RELOADED = /* @__PURE__ */ new Error("the Worker's code was reloaded");
 
 /** What one opening has built. The extension has not started yet. */
@@ -140,7 +140,9 @@ export class AwakeAgent {
     });
   }
 
-  /** Runs one time slice of maintenance or upkeep, if one is due. Resolves with whether it did. Never rejects. */
+  /**
+   * Runs one time slice of a background job (`maintenance.ts`, `upkeep.ts`), if one is due. Resolves with whether it did. Never rejects.
+   */
   async runMaintenance(): Promise<boolean> {
     // Expected: the failure of the opening or of the store, which `#run` reports.
     const maintenance = await this.#dueMaintenance().catch(() => undefined);

@@ -1,9 +1,9 @@
 /**
- * A user can demand that her data is deleted, and an `AgentObject` has some: her conversations, her list of devices, her budget, and
- * the store of any former agent, which a successor has replaced. `conclave operate erase-user` retires her devices, and then calls
- * `eraseUser` until it is done.
+ * A user can demand that her data is deleted, and an `AgentObject` has some: her conversations, her list of devices and her daily quota for
+ * replies. More can be in the store of a *former agent*, which ran in this object until the app replaced it (`lineage.ts`).
  *
- * A call has limited CPU time, so it erases only a part. Every step is safe to repeat.
+ * `conclave operate erase-user` retires her devices, and then calls `eraseUser` until it is done. A call has limited CPU time, so it erases
+ * only a part. Every step is safe to repeat.
  */
 import type { ObjectStorage } from "../../endpoint/index.js";
 import type { ClientParts } from "../parts.js";
@@ -36,7 +36,7 @@ export function eraseUser(storage: ObjectStorage, agent: OpenAgent, erasure: Era
   });
 }
 
-/** The last call also deletes the values that name her. */
+/** The last call also deletes her list of devices. */
 async function forgetConversations(
   { endpoint, directory }: ClientParts,
   { user, devices: listed }: Erasure,

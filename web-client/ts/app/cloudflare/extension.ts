@@ -2,7 +2,8 @@
  * A subclass from another package, such as `ApprovalAgent`, has work of its own for which the agent must wake, stay open and erase.
  * This file is all that it and `AgentObject` know of each other. Start at `AgentExtension`.
  *
- * An object has one extension. The two members that connect them have symbols as names, so no method of an app can collide with them.
+ * What the subclass adds is its *extension*, and an object has one. An *opening* is the time from waking to sleeping. The two members that
+ * connect object and extension have symbols as names, so no method of an app can collide with them.
  */
 import type { Endpoint, ObjectStorage } from "../../endpoint/index.js";
 import type { Fields } from "../../rules/log/line.js";

@@ -22,11 +22,12 @@ const KEY = "conclave.patrol";
 /** The steps in one slice: about two seconds at most. Time cannot be measured, because an object's clock stands still while it computes. */
 const STEPS = { sweep: 1, scrub: 20 };
 
-/** Call it for a new agent: the cursors belong to its predecessor's store. */
+/** Call it when a new agent has replaced the object's old one: the cursors belong to the old store. */
 export const restartMaintenance = ({ kv }: ObjectStorage): void => void kv.delete(KEY);
 
 export class MaintenanceRunner {
   readonly #kv: ObjectStorage["kv"];
+  /** Since when the agent has been waiting for somebody's post. The sweep then runs hourly. */
   readonly #waitingSince: () => Promise<number>;
   readonly #cache: ConversationCache;
 

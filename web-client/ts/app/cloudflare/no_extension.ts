@@ -2,13 +2,14 @@
  * Up to 0.4, every `AgentObject` could ask for approvals. If an app upgrades and keeps that base class, its object would acknowledge
  * decisions that nobody counts, and an erasure would miss its receipts.
  *
- * This is the extension of a plain `AgentObject`. It adds no work, but refuses to open such an object. Its posts wait, and nothing is lost.
+ * An *extension* is the work that a subclass adds, and this is the one of a plain `AgentObject`. It adds no work, but refuses to open such
+ * an object. Its posts wait, and nothing is lost.
  */
 import type { ObjectStorage } from "../../endpoint/index.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { AgentExtension, OpenExtension } from "./extension.js";
 
-/** The stored names that show that the object has asked for an approval: a key of its storage, and a prefix of its endpoint's values. */
+/** The stored names that show that the object has asked for an approval: a key of its storage, and a key prefix in `Endpoint.values`. */
 const RECEIPTS_KEY = "conclave.receipts";
 const REQUESTS_PREFIX = "approvals/asked/";
 

@@ -9,6 +9,7 @@ import type { Pushed } from "./webhook.js";
 /** One row for each topic, with its highest sequence id. "news" is the stored name of the pending webhooks. */
 const PREFIX = "conclave.news.";
 
+/** How many rows `flush` handles at once. */
 const AT_ONCE = 64;
 
 export class PendingWebhooks {
@@ -27,7 +28,7 @@ export class PendingWebhooks {
   async flush(cache: ConversationCache): Promise<void> {
     const forward = async ([key, sequenceId]: [string, string]): Promise<void> => {
       await cache.markDue(key.slice(PREFIX.length), sequenceId).catch((thrown: unknown) => {
-        // A damaged conversation must not hold up the others. The sweep finds its unread envelopes again.
+        // A damaged conversation must not hold up the others. The periodic sweep (`maintenance.ts`) finds its unread envelopes again.
         if (!hasCode(thrown, "corrupt")) throw thrown;
       });
       if (this.#kv.get(key) === sequenceId) this.#kv.delete(key);

@@ -1,6 +1,6 @@
 /**
  * A Durable Object has one alarm, and can be reset at any time. This class always keeps that alarm set, so that no reset can leave the
- * agent asleep for good.
+ * agent asleep for good. The agent is *open* while its endpoint runs. The *extension* is the work that a subclass adds.
  *
  * | The agent | The next alarm |
  * |---|---|
@@ -43,6 +43,7 @@ export class Schedule {
     this.#setAlarm(Date.now());
   }
 
+  /** The agent begins to wake. That counts as a crash until it closes, fails or proves stable. */
   opening(): void {
     this.#hasPendingWebhook = false;
     this.#write({ unclosed: this.#read().unclosed + 1 });

@@ -1,6 +1,7 @@
 /**
- * A Durable Object's storage is limited, and nobody watches it. So this job deletes the store of a former agent, which a successor
- * has replaced, when `rules/succession.ts` says so. It also warns the app that the object is filling up, while there is still room.
+ * A Durable Object's storage is limited, and nobody watches it. So this job deletes the store of a *former agent*, which ran here until the
+ * app replaced it by a new one, its *successor*. `rules/succession.ts` says when. The job also warns the app that the object is filling up,
+ * while there is still room.
  */
 import type { Clock, ObjectStorage } from "../../endpoint/index.js";
 import { fillingUp, reportDueAt } from "../../rules/object/capacity.js";
@@ -8,6 +9,7 @@ import { HOUR_MS } from "../../rules/util/time.js";
 import type { SlicedJob } from "./extension.js";
 import { StoredLineage } from "./lineage.js";
 
+/** When the app was last warned. */
 const REPORTED_KEY = "conclave.filling";
 
 /** The agent makes a new instance each time it wakes. */
@@ -32,6 +34,7 @@ export class Upkeep implements SlicedJob {
 
   async slice(): Promise<void> {
     const now = this.#clock.now();
+    // The pause stays if this slice throws.
     this.#pausedUntil = now + HOUR_MS;
     if (this.#lineage.deletionDueAt <= now) this.#lineage.deleteSome();
     if (this.#reportDueAt() <= now) {

@@ -1,6 +1,6 @@
 /**
- * Every view needs to know the endpoint's conversations, invitations and blocks. They change seldom, and each read returns them all, so
- * this file caches them.
+ * Every *view*, the object that shows one conversation in a page, needs to know the endpoint's conversations, invitations and blocks. They
+ * change seldom, and each read returns them all, so this file caches them.
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import type { EndpointEvent } from "../../rules/events.js";
@@ -52,6 +52,7 @@ export class Catalog {
     await this.#reads.run().catch(this.#endpoint.log.onFailure("listing the conversations"));
   }
 
+  /** Refreshes the listing if this event of the endpoint has made it out of date. */
   take(event: EndpointEvent): void {
     if (this.#phase !== "unused" && this.#isOutdatedBy(event)) void this.refresh();
   }

@@ -1,7 +1,9 @@
 /**
- * A post must not make every open view read the store again. So this file tells each watcher which conversations an event concerns.
+ * A page can show many conversations, and one new post must not make it read them all again. So this file tells each watcher which
+ * conversations an event concerns.
  *
- * An event only causes a read, and is never applied to a snapshot. So a tab that has missed events is right again after the next one.
+ * An event only causes a read, and is never applied to the data that a page shows. So a tab that has missed events is right again after the
+ * next one.
  */
 import type { Address } from "../../rules/types.js";
 

@@ -1,6 +1,6 @@
 /**
- * A "yes" is evidence only if it says what its author had seen. So this file adds that context to what a person sends, and writes the post
- * to the engine's outbox, which survives a crash.
+ * A "yes" is evidence only if it says what its author had seen. So this file adds a *context* to what a person sends: the time, and the
+ * last post that she was shown. It then writes the post to the engine's outbox, which survives a crash.
  */
 import { withContext } from "../../rules/content/context.js";
 import { parseContent } from "../../rules/content/parse.js";

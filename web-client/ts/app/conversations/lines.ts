@@ -1,7 +1,7 @@
 /**
- * A list of many conversations must not read every history at each change. These are the lines behind `conversations`: a summary of each
- * conversation, the newest first. A line is cached until an event concerns its conversation, and one that the list's limit leaves out is
- * sorted without reading its history. Start at `Lines.read`.
+ * A list of many conversations must not read every history at each change. This file builds the list that `conversations` returns: one
+ * summary, or *line*, for each conversation, the newest first. A line is cached until an event concerns its conversation, and one that the
+ * list's limit leaves out is sorted without reading its history. Start at `Lines.read`.
  */
 import type { Address } from "../../rules/types.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
@@ -16,7 +16,7 @@ import type { ConversationSummary, Row } from "./rules/types.js";
 import type { Services } from "./services.js";
 import { type Reading, Timeline } from "./timeline.js";
 
-/** How many posts are read to find the last one that is no signal. */
+/** How many posts are read to find the last one that is no signal, which is a post between programs. */
 const LAST_POSTS = 4;
 
 export class Lines {
@@ -53,6 +53,7 @@ export class Lines {
   async #linesOf({ posts, invitations }: Listing): Promise<Line[]> {
     const { endpoint } = this.#services;
     const stored = (this.#stored ??= new Map(await endpoint.values.list<Latest>(LATEST)));
+    // The conversations with uncertified posts.
     const busy = new Set(endpoint.state.posts.map(({ address }) => address));
     const addresses = new Set([...posts.keys(), ...invitations.keys(), ...busy]);
     for (const address of this.#lines.keys()) if (!addresses.has(address)) this.#lines.delete(address);
@@ -73,6 +74,7 @@ class Line {
   readonly #services: Services;
   readonly #timeline: Timeline;
   readonly #reads = new CoalescingTask(() => this.#read());
+  /** The line's position in the list. */
   #latest: Latest | undefined;
   /**
    * - `placed`: the stored position is current, and the history has not been read.

@@ -1,4 +1,7 @@
-/** Reading a post from the history verifies its signatures. So this cache keeps the posts of a view's window, and reads each only once. */
+/**
+ * Reading a post from the history verifies its signatures, and a page reads its conversation again at each change. So this cache keeps the
+ * posts of the *window*, the range of the history that is loaded, and reads each only once.
+ */
 import { type Endpoint, HISTORY_PAGE_MAX } from "../../endpoint/index.js";
 import type { Address, HistoryEntry } from "../../rules/types.js";
 import { type Move, moved, type Window } from "./rules/window.js";
@@ -63,7 +66,7 @@ export class PageCache {
 
   async #readPage(after: number, limit: number) {
     const page = await this.#endpoint.history(this.#address, { after, limit });
-    // An unreleased continuation would push out one of the app's own.
+    // The endpoint keeps only so many cursors for further pages. An unreleased one would push out one of the app's own.
     if (page.next !== undefined) this.#endpoint.releaseHistory(page.next);
     return page;
   }

@@ -1,6 +1,7 @@
 /**
- * Each row names its author's user, and no row may wait long for the Registry. So this cache tells views whose device each member is, and
- * whether it counts.
+ * A page shows each post under the name of a user, but its author is one of her devices, and the page must not wait long for the Registry.
+ * So this cache says whose device each member is, and whether it *counts*: whether it is neither retired, suspended nor waiting to be
+ * accepted.
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import { looksLikeDevice } from "../../rules/addresses.js";

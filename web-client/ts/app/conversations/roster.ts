@@ -1,6 +1,7 @@
 /**
- * A post to a conversation that has ended would wait for ever, and one from the wrong device would begin another conversation. So a
- * view keeps its members' device lists fresh, and checks them before it stores anything.
+ * A conversation's members are fixed devices. Once too many are retired, it has *ended*, and a post would wait for ever. A post from a
+ * user's other device would begin another conversation. So this class keeps the members' device lists fresh, and checks them before
+ * anything is stored.
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import { looksLikeDevice } from "../../rules/addresses.js";
@@ -22,7 +23,7 @@ const isUnknown = ({ agent, user, device }: Member): boolean =>
 export class Roster {
   readonly #services: Services;
   readonly #written: Address;
-  /** `undefined` until the view is used after its opening. */
+  /** The latest lookup of the members; `undefined` before the first, and after `expire`. */
   #lookup: { readonly at: number; readonly connectedAt: number; readonly done: Promise<void> } | undefined;
   /** Since when a device is awaited, if one is. */
   #waitingSince: number | undefined;
@@ -66,7 +67,7 @@ export class Roster {
     const { endpoint, people } = this.#services;
     const written = this.#written;
     let members = await people.membersOf(written);
-    // A conversation that has begun needs no card, so it works offline.
+    // A conversation that has begun needs no card (the Registry's signed record of a device), so it works offline.
     if (members.some(isUnknown) && (omitsDevice(written, endpoint) || (await lengthOf(endpoint, written)) === 0))
       members = await Promise.all(members.map((member) => this.#byItsCard(member)));
     checkMembership(written, members, endpoint);

@@ -1,4 +1,7 @@
-/** A page may show many views of one endpoint, and each would otherwise repeat the same reads. They share these caches and queues. */
+/**
+ * A page may show many conversations, each through a *view*, and each view would otherwise repeat the same reads. They share these caches
+ * and queues.
+ */
 import type { Endpoint } from "../../endpoint/index.js";
 import type { Address } from "../../rules/types.js";
 import type { KeyedQueue } from "../../rules/util/keyed_queue.js";
@@ -11,10 +14,14 @@ import type { Unread } from "./unread.js";
 
 export interface Services {
   readonly endpoint: Endpoint;
+  /** Each user's devices. */
   readonly directory: Directory;
   readonly writer: PostWriter;
+  /** Tells the views which conversations to read again. */
   readonly changes: Changes;
+  /** The endpoint's conversations, invitations and blocks. */
   readonly catalog: Catalog;
+  /** Whose device each member is, and its state. */
   readonly people: People;
   readonly unread: Unread;
   /** The posts that are not stored yet, in the order of their calls. */

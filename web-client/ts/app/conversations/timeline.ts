@@ -1,6 +1,6 @@
 /**
- * A view and its line in the list must agree. So both use this class to gather the facts about one conversation, from which `rowsOf` makes
- * the rows.
+ * An open conversation and its line in the list of conversations must agree. So both use this class to gather the facts about it: its
+ * posts, its members and what is unread. From these, `rowsOf` makes the *rows*, the posts as a page shows them.
  */
 import type { PostEvent } from "../../rules/events.js";
 import type { Address } from "../../rules/types.js";
@@ -23,9 +23,10 @@ export interface Reading {
   /** The uncertified posts, also while `hasNewer` leaves out their rows. */
   readonly pending: readonly PostEvent[];
   readonly members: readonly Member[];
+  /** Whether retirements keep this agent from seeing another post certified. */
   readonly isEnded: boolean;
   readonly unread: number;
-  /** The deliveries that reading may acknowledge, oldest first. None is newer than the history of this reading. */
+  /** The entries of the inbox that `markRead` may acknowledge, oldest first. None is newer than the history of this reading. */
   readonly deliveries: readonly Unacknowledged[];
 }
 

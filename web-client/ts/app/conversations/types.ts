@@ -1,4 +1,7 @@
-/** An app uses a view without knowing its class. This is the view's public interface, with the documentation of its methods. */
+/**
+ * A *view* is the object through which a page shows one conversation and acts in it. An app uses it without knowing its class. This is the
+ * view's public interface, with the documentation of its methods.
+ */
 import type { AttachOptions, ExportedHistory, ExportOptions } from "../../endpoint/index.js";
 import type { AgentAddress, Content, SentPost } from "../../rules/types.js";
 import type { Live } from "../live/live.js";

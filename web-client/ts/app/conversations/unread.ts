@@ -1,6 +1,6 @@
 /**
- * All tabs must agree on which posts a person has read. So reading a post acknowledges its delivery, and this file keeps an index of the
- * other deliveries by conversation.
+ * All tabs must agree on which posts a person has read. So reading a post acknowledges its *delivery*, its entry in the inbox that the tabs
+ * share, and this file keeps an index of the other deliveries by conversation.
  *
  * A person can also read a post before it is certified, when it has no delivery yet. The hashes of such posts are stored, and their
  * deliveries are acknowledged when they arrive.
@@ -59,7 +59,7 @@ export class Unread {
     const { state, conversationCache, log } = this.#endpoint;
     const seen = await this.#seenIn(address);
     const isDue = deliveries.some(({ hash }) => seen.has(hash));
-    // If this fails, the next read tries again. An object's inbox belongs to its `Server`.
+    // If this fails, the next read tries again. In a Durable Object, which alone has a `conversationCache`, only the `Server` acknowledges.
     if (isDue && !state.connection.isReadOnly && conversationCache === undefined)
       this.#acknowledgments
         .join(address, () => this.#acknowledgeSeen(address))

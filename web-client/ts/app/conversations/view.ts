@@ -38,13 +38,15 @@ export class View implements ConversationView {
   readonly #roster: Roster;
   readonly #composer: Composer;
   readonly #live: LiveValue<ConversationSnapshot>;
-  /** How the next read moves the window. */
+  /** How the next read moves the window, which is the loaded range of the history. */
   #move: Move = "stay";
+  /** The result of the last read that has succeeded. */
   #reading: Reading | undefined;
-  /** The rows that the app has taken last. */
+  /** The rows that the app has taken last. `send` and `markRead` assume that the person has seen these. */
   #shown: readonly Row[] = [];
   /** The first post of a waiting invitation. */
   #preview: "unknown" | "loading" | { readonly text: string } = "unknown";
+  /** Cancels the timer that `#awaitedIn` has set. */
   #cancelTimer: (() => void) | undefined;
 
   /** `written` is the address as the app gave it. */

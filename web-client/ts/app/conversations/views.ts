@@ -1,6 +1,7 @@
 /**
- * A page asks for the same view again and again, and must neither read the store each time nor keep every view for ever. So this is
- * an LRU cache of one endpoint's views and lists. It also passes the endpoint's events to the caches that they share.
+ * A page asks for the same *view*, the object that shows one conversation, again and again, and must neither read the store each time nor
+ * keep every view for ever. So this is an LRU cache of one endpoint's views and lists. It also passes the endpoint's events to the caches
+ * that they share.
  */
 import type { EndpointEvent } from "../../rules/events.js";
 import type { Address } from "../../rules/types.js";

@@ -66,7 +66,7 @@ function reachOf(member: AgentAddress, { posts, anchors, complete }: VerifiedExp
   );
 }
 
-/** A quorum counts names, and one party can have many. So only a member's own signatures protect that member. */
+/** A quorum counts names, and one person can have many. So only a member's own signatures protect that member. */
 function content(result: VerifiedExport): Finding {
   const asked = { topic: "content", question: "Are the messages unchanged?" } as const;
   const signed = "Each is exactly as its author signed it.";

@@ -96,7 +96,7 @@ class Sequence {
 /** Marks a post that another member's post may have overtaken. */
 function overtaking(indexed: IndexedPost, earlier: Sequence): string | undefined {
   const { context, signal, approval, post, previousOwn } = indexed;
-  // A signal has no words that could be read as a reply to another post, and a statement names its own request.
+  // A signal between programs has no words that could be read as a reply, and a step of an approval names its own request.
   if ((signal ?? approval) !== undefined) return undefined;
   if (context === undefined) {
     // A post that is slipped in before a reply leaves two of its author's posts where the reader expects one.

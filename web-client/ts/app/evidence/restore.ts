@@ -27,8 +27,10 @@ export class Restorer {
   readonly repairs = new Set<Repair>();
   /** Set if the file is UTF-16, as Windows PowerShell writes it. */
   readonly #decoder: InstanceType<typeof TextDecoder> | undefined;
+  /** How many bytes of a UTF-8 byte order mark are still to be skipped. */
   #markBytes: number;
   #line = new Uint8Array(0);
+  /** A line feed after a carriage return ends no second line. */
   #isAfterReturn = false;
 
   /** `start` is the file's first bytes, at least three if it has as many. */

@@ -1,6 +1,6 @@
 /**
- * Every framework must be able to follow a view or a list. So each is an observable value with immutable snapshots, which fits React's
- * `useSyncExternalStore` and Svelte's store contract.
+ * A page must render again when a conversation or a list changes, whatever its framework is. So each is an observable value with immutable
+ * snapshots, which fits React's `useSyncExternalStore` and Svelte's store contract.
  *
  * Snapshots use structural sharing (`keepUnchanged`), so a view can skip an unchanged part by comparing references.
  */

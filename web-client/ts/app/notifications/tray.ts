@@ -40,7 +40,10 @@ interface Plain {
 
 export class Tray {
   readonly #plain: Plain;
-  /** `hidden` shows nothing at all. `wanted` keeps the plain notification, because it stands for something that has no other. */
+  /**
+   * `hidden` shows nothing at all, because the app is visible. `plain` is the start otherwise, and `replaced` follows once a post is shown.
+   * `wanted` keeps the plain notification, because it stands for something that has no other.
+   */
   #state: "hidden" | "plain" | "wanted" | "replaced";
 
   private constructor(plain: Plain, isHidden: boolean) {
@@ -97,7 +100,10 @@ export class Tray {
     } else if ((others === "plain" || posts.size > 0) && this.#state === "plain") this.#state = "wanted";
   }
 
-  /** Closes the notifications of the posts that are no longer open. If that explains the push, the plain one goes too. */
+  /**
+   * Closes the notifications of the posts that no longer wait for the person, such as an ended request for approval. If that explains the
+   * push, the plain one goes too.
+   */
   async #closeEnded(open: ReadonlySet<string>, others: Unseen["others"]): Promise<void> {
     let isExplained = others === "silent";
     const showing = await listShowing();

@@ -1,6 +1,8 @@
 /**
  * A push must not bring back the notifications that the user has dismissed. So this file stores a cursor into the inbox, finds the
  * posts that no earlier push has shown, and decides how each is announced. Start at `unseenPosts`.
+ *
+ * The *plain* notification is the generic one that a push shows at once, before any post is fetched.
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import { readContent } from "../../rules/content/read.js";

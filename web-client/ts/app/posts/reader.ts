@@ -1,6 +1,6 @@
 /**
- * An agent has one inbox, and several consumers need it: `serve`, the unread counts, the notifications, and packages on top. This
- * class is the only code that reads or acknowledges it.
+ * An agent has one inbox, and several consumers need it: `serve`, the unread counts, the notifications, and packages such as
+ * `@conclave/approvals`. This class is the only code that reads or acknowledges it.
  *
  * Each consumer has a cursor of its own, so a slow one delays no other. A handler that works through a backlog of chat cannot keep a
  * later post from the consumer that waits for it.
@@ -30,6 +30,7 @@ export interface InboxCursor {
 /** Reads and acknowledges an endpoint's inbox for all consumers. */
 export class PostReader {
   readonly #endpoint: Endpoint;
+  /** The consumers that must see a message before `serve` acknowledges it. See `claim`. */
   readonly #claims = new Set<(message: Message) => Promise<unknown>>();
 
   /** @internal */
@@ -54,7 +55,7 @@ export class PostReader {
   }
 
   /**
-   * The cursor of `serve`. The store's owner keeps it, so that one loop in all tabs gets the messages.
+   * The cursor of `serve`. The one tab that runs the endpoint keeps it, so that one loop in all tabs gets the messages.
    *
    * @internal
    */

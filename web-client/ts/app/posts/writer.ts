@@ -1,6 +1,7 @@
 /**
- * A sign-out or `Endpoint.settled` must not overlook a sender. So views, replies and packages on top all write their posts through
- * this class, into the engine's durable outbox. The engine does the rest: it sends, retries and resumes after a crash.
+ * A sign-out and `Endpoint.settled` wait for the posts that are being sent, and must overlook none. So a page, `serve` and packages such as
+ * `@conclave/approvals` all write their posts through this class, into the engine's durable outbox. The engine does the rest: it sends,
+ * retries and resumes after a crash.
  */
 import type { Endpoint, KeyedPost } from "../../endpoint/index.js";
 import { hasCode } from "../../rules/errors.js";

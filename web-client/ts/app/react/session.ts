@@ -34,6 +34,7 @@ export class Session {
   #state = OPENING;
   /** Ends the current attempt, or the pause before it. `undefined` while the session is stopped. */
   #cancel: (() => void) | undefined;
+  /** The failed attempts since the last one that has opened. */
   #failures = 0;
   /** What the last attempt opened. It stays after its end, because another user may be logged in by the time of a reset. */
   #opened: Endpoint | undefined;

@@ -1,4 +1,7 @@
-/** The deployment serves no call of a retired device, so a post that has not left by then is lost. A sign-out therefore waits here first. */
+/**
+ * A sign-out *retires* this device: it ends it for good. The deployment serves no call of a retired device, so a post that has not left by
+ * then is lost. The sign-out therefore waits here first.
+ */
 import type { Endpoint } from "../../endpoint/index.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { Address, AgentAddress } from "../../rules/types.js";
@@ -15,6 +18,7 @@ const POLL_MS = 50;
 export class SignOut {
   readonly #endpoint: Endpoint;
   readonly #directory: Directory;
+  /** The further waits from `alsoWaitFor`. */
   readonly #others: ((signal: AbortSignal | undefined) => Promise<void>)[] = [];
 
   /** @internal */

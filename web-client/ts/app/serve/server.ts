@@ -49,7 +49,7 @@ interface Hosting {
   readonly runExclusive?: RunExclusive;
   /** Gets the error of each event but `dropped`, with the ids for the log. */
   readonly onError?: (error: unknown, ids: Fields) => void;
-  /** Selects the posts that are no messages, and that the handler gets too. */
+  /** Selects the signals and the steps of approvals that the handler gets too. By default it gets none. */
   readonly alsoHandles?: (message: Delivery["message"]) => boolean;
   /** Limits the replies that one party can cause. */
   readonly replies?: {
@@ -65,7 +65,9 @@ interface Work extends Job {
   /** The post's id, for the log. */
   readonly post: string;
   readonly sender: AgentAddress;
+  /** The sender's user once that is known, and otherwise the sender. */
   from: AgentAddress | UserAddress;
+  /** The event `held` is reported only once for a message. */
   wasHeld?: true;
   /** Set for the step `finish`. */
   ending?: { readonly acknowledge: () => Promise<void>; readonly replier?: Replier };
@@ -84,6 +86,7 @@ export class Server {
   readonly #handler: MessageHandler;
   readonly #options: ServeOptions & Hosting;
   readonly #scheduler: FairScheduler<Work>;
+  /** Aborts when serving ends. */
   readonly #ending: AbortController;
   readonly #running = new Set<Promise<void>>();
   #cancelRetry = (): void => undefined;

@@ -1,9 +1,10 @@
 /**
- * Every post's author must be checked, and the Registry cannot be asked each time. So this is a persistent read-through cache of its
- * device lists, and of each device's user. Start at `Directory.devices`.
+ * A post's author can be a user's device, and each reader must know whose it is and whether it is retired. The Registry cannot be asked
+ * each time. So this is a persistent read-through cache of its device lists, and of each device's user. Start at `Directory.devices`.
  *
- * The caller chooses the maximum age. Concurrent lookups share one request, and a stale list is served if the Registry fails. A
- * device's user is checked against its signed card before it is cached.
+ * The caller chooses the maximum age. Concurrent lookups share one request, and a stale list is served if the Registry fails. A device's
+ * user is checked against its *card*, the Registry's signed record of that device, before it is cached. The cache is in `Endpoint.values`,
+ * the agent's key-value store, whose entries are called *values*.
  */
 import type { Clock, Endpoint, UserAnswer, Values } from "../../endpoint/index.js";
 import { idOf, isUserId, looksLikeDevice } from "../../rules/addresses.js";
@@ -64,8 +65,9 @@ export class Directory {
   readonly #closed: AbortSignal;
   /** The lookups in flight, by the user or device that they ask for. */
   readonly #inFlight = new Map<UserAddress | AgentAddress, Promise<DeviceList>>();
-  /** The users who were erased during this opening, with their devices. */
+  /** The users who were erased since the endpoint opened, with their devices. */
   readonly #erased = new Map<UserAddress, readonly AgentAddress[]>();
+  /** When a lookup last failed. The cooldown begins there. */
   #failedAt = -Infinity;
 
   /**
@@ -75,7 +77,7 @@ export class Directory {
    */
   constructor(endpoint: Endpoint, closed: AbortSignal) {
     this.#endpoint = endpoint;
-    // Work that the quota has admitted may need a lookup to end.
+    // The store's quota never refuses these writes, because work that has begun may need a lookup to end.
     this.#values = endpoint.exemptValues;
     this.#log = endpoint.log;
     this.#clock = endpoint.clock;
@@ -202,7 +204,7 @@ export class Directory {
     this.#erased.set(user, [...new Set([...(this.#erased.get(user) ?? []), ...devices])]);
   }
 
-  /** Whether she was erased during this opening. With another device, she has returned. */
+  /** Whether she was erased since the endpoint opened. With another device, she has returned. */
   #isErased(user: UserAddress, devices: readonly { readonly agent: AgentAddress }[]): boolean {
     const erased = this.#erased.get(user);
     return erased !== undefined && devices.every(({ agent }) => erased.includes(agent));
@@ -267,7 +269,7 @@ export class Directory {
     }
   }
 
-  /** A new connection ends the cooldown. The outbox retries then, and its next retry may be far off. */
+  /** A new connection ends the cooldown. The approvals' outbox retries then, and its next retry may be far off. */
   #isCoolingDown(): boolean {
     const { state, since } = this.#endpoint.state.connection;
     return (

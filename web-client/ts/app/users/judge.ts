@@ -1,6 +1,6 @@
 /**
- * A retired device can still sign posts, so every reader must check who speaks. The `Judge` finds a post's user, and whether its
- * device is retired, suspended or not accepted yet. The pure function `judge` decides from these facts.
+ * A retired device can still sign posts, so every reader must check who speaks. The `Judge` finds a post's user, and whether its device is
+ * retired, suspended or not accepted yet. Otherwise the post *counts*. The pure function `judge` decides from these facts.
  *
  * A stored high-water mark for each author and conversation keeps posts valid that were checked before their device was retired.
  */
@@ -63,7 +63,10 @@ export async function forgetCounted({ values }: Endpoint, author: AgentAddress):
   for (const [key] of await values.list(countedPrefix(author))) await values.delete(key);
 }
 
-/** The value that has the position of an author's last post that was seen to count. A group's address is too long for a key. */
+/**
+ * The key in `Endpoint.values` of the high-water mark: the position of an author's last post that was seen to count. A group's address is
+ * too long for a key.
+ */
 async function countedKey(conversation: Address, author: AgentAddress): Promise<string> {
   const hash = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(conversation));
   return countedPrefix(author) + toBase64url(new Uint8Array(hash, 0, 16));

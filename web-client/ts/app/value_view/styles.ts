@@ -1,6 +1,6 @@
 /**
- * A person must see all of a value that she signs. So none of these styles may clip, scroll or fold one. The file also puts styles into a
- * page.
+ * A person must see all of a JSON value that she signs, such as the input of an approval. So none of these styles may clip, scroll or fold
+ * one. The file also puts styles into a page.
  */
 
 /**

@@ -27,7 +27,7 @@ function errorOf(event: EndpointEvent, now: number): ConclaveError | undefined {
   return undefined;
 }
 
-/** The reports of one opening. */
+/** Reports each limit once. The agent makes a new instance each time it wakes. */
 export class LimitReports {
   readonly #reported = new Set<string>();
 

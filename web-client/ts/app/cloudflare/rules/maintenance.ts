@@ -27,12 +27,13 @@ export interface MaintenanceState {
   readonly scrubbedAt: number;
   /** The cursor of each unfinished job. */
   readonly underWay: { readonly [Job in Slice["job"]]?: string | undefined };
+  /** No slice runs before this time, because the last one has not succeeded. */
   readonly pausedUntil: number;
 }
 
 /** What the open agent knows. */
 export interface MaintenanceFacts {
-  /** A generation number. It changes when all push subscriptions must be made again, such as after a restart of the Router. */
+  /** A generation number. It changes when all push subscriptions must be made again, such as after a restore of the backend. */
   readonly round: number;
   /** Since when the agent has been waiting for somebody's post; `Infinity` if it waits for none. */
   readonly waitingSince: number;
@@ -42,7 +43,7 @@ export const NEVER_MAINTAINED: MaintenanceState = { sweptAt: 0, scrubbedAt: 0, u
 
 function sweepDueAt({ round, sweptAt, underWay }: MaintenanceState, facts: MaintenanceFacts): number {
   if (round !== facts.round || underWay.sweep !== undefined) return 0;
-  // At the full hour, so that one wake at midnight also serves an extension's daily work.
+  // At the full hour, so that one wake at midnight also serves the daily work of a subclass such as `ApprovalAgent`.
   const hourly = (Math.floor(Math.max(sweptAt, facts.waitingSince) / HOUR_MS) + 1) * HOUR_MS;
   return Math.min(hourly, sweptAt + DAY_MS);
 }

@@ -5,12 +5,12 @@
 import { DAY_MS } from "../../../rules/util/time.js";
 
 /**
- * The bytes of one day. When all parties together have used theirs, each may still use its `reserve`. The agent
- * pays from `own` for the posts that no other party has caused.
+ * The bytes of one day. A *party* is a user or an agent that writes to this one. When all parties together have used theirs, each may still
+ * use its `reserve`. The agent pays from `own` for the posts that no other party has caused.
  */
 export const REPLY_BYTES = { party: 16 << 20, all: 128 << 20, reserve: 64 << 10, own: 128 << 20 };
 
-/** A post is published as a notice, a proposal and a record, with signatures and votes. */
+/** The protocol publishes a content three times (early copy, proposal and signed record), and adds signatures and votes. */
 const POST = { copies: 3, overheadBytes: 4_096 };
 
 /** What one party, or all together, have caused on one day of UTC. */
@@ -38,7 +38,7 @@ export function usedUpBudget(
   return usedToday(all, now) >= REPLY_BYTES.all && usedToday(own, now) >= REPLY_BYTES.reserve ? "all" : undefined;
 }
 
-/** Whether a payer can afford another post. One that may overdraw the budget is allowed up to twice the limit. */
+/** Whether the quota that pays for a post has room for it. A post that may overdraw the budget is allowed up to twice the limit. */
 export function allowsPost(
   usage: DailyUsage | undefined,
   post: { mayOverdraw: boolean; isOwn: boolean },

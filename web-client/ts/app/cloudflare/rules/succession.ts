@@ -55,6 +55,7 @@ export function storeFor(lineage: Lineage | undefined, name: string, formerly: r
       `this object's agent is ${current.name}, not ${name}. If that is a mistake, put the name back. To start a successor, which ` +
         `cannot be undone and loses its unfinished work, add \`formerly: ["${current.name}"]\` to its options`,
     );
+  // An object's first agent has no prefix.
   if (formerly.length === 0) return { name, prefix: "" };
   if (lineage === undefined)
     throw refusal("an earlier release has written this object: run this release once without `formerly`");

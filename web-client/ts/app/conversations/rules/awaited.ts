@@ -1,6 +1,8 @@
 /**
- * Decides for whom a conversation waits. The engine reports a stall only after half a minute, so this also goes by the age of the
- * uncertified posts. A short visit then learns it too. Does no I/O.
+ * A post is certified only when enough members have signed it, and a person wants to know who is missing. This file decides for whom a
+ * conversation waits. Does no I/O. Start at `waitOf`.
+ *
+ * The engine reports a stall only after half a minute, and a visit can be shorter. So the age of the uncertified posts counts too.
  */
 import type { PostEvent } from "../../../rules/events.js";
 import type { AgentAddress } from "../../../rules/types.js";

@@ -1,14 +1,14 @@
 /**
- * What the list shows of a conversation, and where. It is sorted without reading every history, from one stored `Latest` for each
- * conversation. Does no I/O.
+ * The list of conversations has the newest first, and must be sorted without reading every history. So each conversation has one stored
+ * `Latest`. These rules compute it, and choose the post that the list shows. Does no I/O.
  *
- * A conversation is placed at the time that the author gave its newest post, but not later than the moment when the list first had
- * that post. So no author can stay on top, and marking a post as read moves nothing.
+ * A conversation is placed at the time that the author gave its newest post, but not later than the moment when the list first had that
+ * post. So no author can stay on top, and marking a post as read moves nothing.
  */
 import type { ConversationSnapshot, Row } from "./types.js";
 
 /**
- * The row that a line shows. An announced post stands last for as long as its author is away, also while a larger group certifies
+ * The post that the list shows. An uncertified post stands last for as long as its author is away, also while a larger group certifies
  * later posts. So it must be dated between the last certified post and now.
  */
 export function lastOf(rows: readonly Row[], now: number): Row | undefined {
@@ -19,10 +19,14 @@ export function lastOf(rows: readonly Row[], now: number): Row | undefined {
   return spoken.findLast((row) => row === certified || isLater(row));
 }
 
-/** Two programs can exchange signals without anybody having written. The list leaves such a conversation out. */
+/**
+ * Two programs can exchange *signals*, such as the hello of a new device, without anybody having written. The list leaves such a
+ * conversation out.
+ */
 export const hasOnlySignals = ({ rows, hasOlder }: Pick<ConversationSnapshot, "rows" | "hasOlder">): boolean =>
   rows.length > 0 && !hasOlder && rows.every(({ kind }) => kind === "signal");
 
+/** A conversation's position in the list. */
 export interface Latest {
   /** How many posts were certified when this was computed. With another number, it is out of date. */
   readonly posts: number;
@@ -32,6 +36,7 @@ export interface Latest {
   readonly time: number;
 }
 
+/** The position after a read has found `last`. Its time never goes back. */
 export function latestAfter(
   before: Latest | undefined,
   last: Pick<Row, "hash" | "at"> | undefined,

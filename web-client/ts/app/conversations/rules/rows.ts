@@ -1,6 +1,8 @@
 /**
  * What a page shows must be what an export proves. So each post becomes one row, in the certified order, and its text comes from
- * `shownParts`, as in the report. Does no I/O. Start at `rowsOf`.
+ * `shownParts`, as in the report on an export. Does no I/O. Start at `rowsOf`.
+ *
+ * A *row* is a post that is ready to show. An *announced* post is one that members can read before it is certified.
  */
 import { readContent, readContext } from "../../../rules/content/read.js";
 import { joinedText, shownParts } from "../../../rules/content/text.js";
@@ -19,7 +21,7 @@ export interface RowFacts {
   readonly members: readonly Member[];
   /** Why this agent will see no further post certified, if that is so. */
   readonly ending: string | undefined;
-  /** The posts whose device did not count. */
+  /** The posts whose device is retired, suspended or not accepted. */
   readonly checks: ReadonlyMap<ShownPost, DeviceCheck>;
   /** The hashes of the unread posts. */
   readonly unread: ReadonlySet<string>;

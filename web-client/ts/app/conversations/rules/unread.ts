@@ -1,7 +1,7 @@
 /**
  * A person can read a post before or after it is certified, and it must count as unread only once. This file decides which posts are
- * unread, and which deliveries a reader has finished. A certified post is unread until its delivery is acknowledged. An announced post has
- * no delivery yet, so it is unread until its hash is stored as *seen*. Does no I/O.
+ * unread, and which deliveries a reader has finished. A certified post is unread until its *delivery*, its entry in the inbox, is
+ * acknowledged. An uncertified, or *announced*, post has no delivery yet, so it is unread until its hash is stored as *seen*. Does no I/O.
  */
 import type { PostEvent } from "../../../rules/events.js";
 import type { AgentAddress } from "../../../rules/types.js";
@@ -62,6 +62,7 @@ export function marksFor<Delivery extends Arrival>(
   { rows, hasNewer, deliveries }: Loaded<Delivery>,
 ): { see: string[]; acknowledge: Delivery[] } {
   const announced = rows.filter(({ hash, isUnread, entry }) => isUnread && entry === undefined && read.has(hash));
+  // The loaded posts that the person was not shown stay unread.
   const skipped = new Set(rows.flatMap(({ hash, kind }) => (read.has(hash) || kind === "signal" ? [] : [hash])));
   const end = hasNewer ? deliveries.findLastIndex(({ hash }) => read.has(hash)) + 1 : deliveries.length;
   return {

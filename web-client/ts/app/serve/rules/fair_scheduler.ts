@@ -14,7 +14,7 @@ import { SortedSet } from "./sorted_set.js";
 /** A message is checked, then handled, and then finished: its reply is stored, and it is acknowledged. */
 export type Step = "check" | "handle" | "finish";
 
-/** In the order in which they get their first turn. */
+/** A sender's class: named in the option `preferred`, another contact, or neither. They get their first turn in this order. */
 export type Rank = "preferred" | "known" | "stranger";
 
 /** How many messages of one rank are checked at once, and how many are finished at once. */
@@ -30,7 +30,7 @@ export interface Job {
   readonly sender: string;
 }
 
-/** `held` can end early, by `release`. */
+/** A `failed` or `held` message waits for its backoff. `held` means that it may not be handled yet, and can end early, by `release`. */
 type Phase = { readonly kind: "waiting" | "failed" | "held" } | { readonly kind: "running"; readonly slot: string };
 
 /** A run queue for each step. The lowest ticket goes first. */
@@ -40,6 +40,7 @@ interface Party<T> {
   readonly name: string;
   ticket: number;
   rank: Rank;
+  /** How many flows it has. */
   flows: number;
   isRunning: boolean;
   /** The flows that wait only for their turn. */
@@ -96,7 +97,9 @@ export class FairScheduler<T extends Job> {
   };
   /** The flows that have failed or are held, by the time at which they come again. */
   readonly #delayed = new SortedSet<Flow<T>>();
+  /** The queued messages, so that none is added twice. */
   readonly #sequences = new Set<number>();
+  /** How many steps are running, by `slotOf`. */
   readonly #usedSlots = new Map<string, number>();
   readonly #rankTickets: Record<Rank, number> = { preferred: -3, known: -2, stranger: -1 };
   #flows = 0;

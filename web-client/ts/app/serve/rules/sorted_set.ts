@@ -1,4 +1,7 @@
-/** A set whose items are sorted by a number. Among equal numbers, the item that was set first comes first. */
+/**
+ * The scheduler needs a priority queue in which any item can be moved or deleted. This is a set whose items are sorted by a number. Among
+ * equal numbers, the item that was set first comes first.
+ */
 export class SortedSet<T> {
   readonly #items: T[] = [];
   readonly #keys = new Map<T, number>();

@@ -1,6 +1,7 @@
 /**
- * The deployment refuses a retired device's proof, but a modified client can leave its proof out. So every reader of posts must enforce
- * retirements and suspensions itself. This rule decides what a post is, and whether its device counts. Does no I/O. Start at `judge`.
+ * A device that is retired, for example after a theft, still has its key. The deployment refuses calls that prove to be from it, but a
+ * modified client can leave that proof out. So every reader of posts must enforce retirements and suspensions itself. This rule decides
+ * what a post is, and whether its device counts. Does no I/O. Start at `judge`.
  */
 import { type ContentReading, readContent } from "../../../rules/content/read.js";
 import type { AgentAddress, Content, UserAddress } from "../../../rules/types.js";
