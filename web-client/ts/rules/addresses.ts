@@ -21,7 +21,7 @@ export const isAgentName = (name: unknown): boolean =>
 export const isAgent = (address: unknown): address is AgentAddress =>
   typeof address === "string" && /^agent:[a-z0-9-]+$/.test(address);
 
-/** Whether an address has the form of a device's. Only its card shows that it is one. */
+/** Whether an address has the form of a device's. Only its card, the Registry's signed record of it, shows that it is one. */
 export const looksLikeDevice = (agent: string): boolean => /^agent:u-[a-z2-7]{26}$/.test(agent);
 
 /** Whether an address names a user, and not an agent or a group. `userIdOf` also checks the id. */

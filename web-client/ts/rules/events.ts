@@ -1,6 +1,8 @@
 /**
  * A page must follow its endpoint without polling. These are the events that an open endpoint reports: changes of its status, and writes to
  * its store.
+ *
+ * *Router* is the specification's name for the backend. It gets a new *instance* when it is restored from a backup.
  */
 import type { ErrorCode } from "./errors.js";
 import type { Address, AgentAddress, ConversationState, Post } from "./types.js";

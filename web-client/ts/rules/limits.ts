@@ -1,4 +1,7 @@
-/** A simulation must reach these limits in a few steps. So they are a value of the endpoint, which it can replace, and no constants. */
+/**
+ * A simulation must reach limits such as a page's size in a few steps. So they are no constants, but a field of the endpoint that it can
+ * replace.
+ */
 
 /** The limits of one endpoint's views and conversations. */
 export interface Limits {

@@ -1,6 +1,6 @@
 /**
- * A new release must read the values that an older one has stored in `Endpoint.values`. These are the migrations, also for the values of
- * `@conclave/approvals`, because a store has one version. Does no I/O.
+ * A new release must read the *values* that an older one has written to `Endpoint.values`, the agent's key-value store. These are the
+ * migrations, also for the values of `@conclave/approvals`, because a store has one version. Does no I/O.
  *
  * Append a migration when an older release's values would be misread, or an older release would misread the new ones. A migration
  * spells out its keys and types, because those of the other rules change with later versions.
@@ -17,6 +17,7 @@ export interface ValueMigration {
   writesFor(key: string, value: never): readonly (readonly [key: string, value: unknown])[];
 }
 
+/** An approval that this agent has asked for. */
 interface AskedInVersion0 {
   readonly request: {
     readonly hash: string;
@@ -26,6 +27,7 @@ interface AskedInVersion0 {
   };
 }
 
+/** An *entry* of the outbox: a post that waits to reach a user's devices. */
 interface EntryInVersion1 {
   readonly payload: {
     readonly message?: {
@@ -44,6 +46,7 @@ interface EntryInVersion2 {
   readonly waiting: object;
 }
 
+/** The outbox's state for one recipient, `to`. `box` stands for that recipient in keys. */
 interface MailboxInVersion2 {
   readonly to: string;
   readonly box: string;
@@ -78,7 +81,8 @@ export const VALUE_MIGRATIONS: readonly ValueMigration[] = [
       return [[key, { ...entry, payload: { kind: "message", content, after } }]];
     },
   },
-  // The next three delete what the threads of 0.4.0 have stored (decision 0067). First their copies of messages, cursors and quotas.
+  // The next three delete what 0.4.0 has stored for *threads*, a second message protocol, which was removed. First their copies of
+  // messages, cursors and quotas.
   { prefix: "threads/", writesFor: (key) => [[key, undefined]] },
   // Then their unsent messages and signals. The only other message in the outbox is the reply of `onApproval`.
   {

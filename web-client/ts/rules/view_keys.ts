@@ -1,6 +1,6 @@
 /**
- * `Endpoint.forget` must delete what views have stored for a conversation, and cannot import them. So the keys of those two values are
- * here.
+ * The code that shows conversations in a page stores two entries for each in `Endpoint.values`. `Endpoint.forget` must delete them, and
+ * cannot import that code. So their keys are here.
  */
 import type { Address } from "./types.js";
 

@@ -1,6 +1,6 @@
 /**
- * A post's position does not prove what its author had seen. This file writes the part that says so. `Endpoint.send` never adds it: it
- * signs only what it is given.
+ * A post's position does not prove what its author had seen. So a post can end with a *context*: a part with its time and the last post
+ * that its author was shown. This file writes it. `Endpoint.send` never adds it: it signs only what it is given.
  */
 import { ConclaveError } from "../errors.js";
 import type { Content, ContentPart } from "../types.js";

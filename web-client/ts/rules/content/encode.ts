@@ -1,6 +1,7 @@
 /**
- * Writes a post's content as JSON text. `JSON.stringify` is not enough: it silently writes a `Map` or a promise as `{}`, and
- * that would be signed. Each property is read once, so a getter or a Proxy can not change a value after it was checked.
+ * `JSON.stringify` silently writes a `Map` or a promise as `{}`, and that would be signed. So this file writes a post's content as JSON
+ * text, and refuses what JSON cannot express. Each property is read once, so a getter or a Proxy can not change a value after it was
+ * checked.
  */
 import { ConclaveError } from "../errors.js";
 

@@ -1,6 +1,6 @@
 /**
- * A part or a statement counts only in its exact form, or an extra field could carry words that no reader shows. These functions test the
- * fields.
+ * Conclave's own data in a post, such as a file's description or a request for approval, counts only in its exact form. Otherwise an extra
+ * field could carry words that no reader shows. These functions test the fields. Start at `wrongField`.
  */
 import { isObject } from "./json.js";
 

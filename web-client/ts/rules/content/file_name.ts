@@ -1,4 +1,4 @@
-/** The name of a received file is whatever its author wrote, such as `../x`. This file makes it safe to save under (ATCH-042). */
+/** The name of a received file is whatever its author wrote, such as `../x`. This file makes it safe to save under. */
 import { DIRECTION_CONTROLS } from "./direction.js";
 import { INVISIBLE } from "./hidden.js";
 

@@ -1,6 +1,7 @@
 /**
- * The one rule for text that a person cannot see. A model reads such text, and a signature covers it, so everything that shows a
- * post calls `markHidden`. The rule lists code points and not Unicode's properties, on which an old browser and a new Node disagree.
+ * A post can have text that a person cannot see, although a model reads it and a signature covers it. This file has the one rule for such
+ * text, and everything that shows a post calls `markHidden`. The rule lists code points and not Unicode's properties, on which an old
+ * browser and a new Node disagree.
  */
 import { COMBINING } from "./bidi.js";
 import { DIRECTION_CONTROLS, misdirects, PASTED_PHONE } from "./direction.js";

@@ -1,4 +1,6 @@
-/** Tests and compares values as JSON has them. JavaScript has more kinds of objects, and compares them by identity. */
+/**
+ * JavaScript has more kinds of objects than JSON, and compares them by identity. These functions test and compare values as JSON has them.
+ */
 import type { JsonValue } from "../types.js";
 import { isPlain } from "./encode.js";
 

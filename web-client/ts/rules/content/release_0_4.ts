@@ -1,6 +1,7 @@
 /**
- * Releases up to 0.4.0 had *threads*, a second protocol inside the posts (decision 0067). A certified history never changes, so it may
- * still have their posts. This file is all that knows them.
+ * Releases up to 0.4.0 had *threads*, a second protocol inside the posts, by which devices passed on each other's messages. They were
+ * removed because they cost too much and could be cheated. A certified history never changes, so it may still have their posts. This file
+ * is all that knows them.
  *
  * No old part is verified or shown, whatever its fields are. So a malformed one cannot bring another person's words onto the screen.
  * But an author can hide words in one, and a report therefore warns of each.
@@ -8,7 +9,7 @@
 import type { Content, ContentPart } from "../types.js";
 import { isObject } from "./json.js";
 
-/** A message's signature, and the three signals. A `history` passed on the messages of any author. */
+/** A message's signature, and the three kinds of posts between programs, or *signals*. A `history` passed on the messages of any author. */
 const OLD_KINDS: readonly unknown[] = ["message", "want", "history", "confirmation"];
 
 const fieldsOf = (part: ContentPart) => (part.type === "data" && isObject(part.value) ? part.value : {});

@@ -1,4 +1,7 @@
-/** A row, a report and a command must show a post in the same words. So this file alone puts a post's content into words for a person. */
+/**
+ * A page, the report on an export and a command must show a post in the same words. So this file alone puts a post's content into words for
+ * a person.
+ */
 import type { Payload } from "./statement.js";
 import type { Content, JsonValue } from "../types.js";
 import { markedJson, markHidden } from "./hidden.js";

@@ -1,6 +1,9 @@
 /**
  * The wasm module returns a history as lines of text, and an app needs objects. This file converts the canonical lines of a history to the
  * package's public types. The wasm module has already verified every line, so nothing is validated here.
+ *
+ * A history has a *descriptor*, which lists the members, and a *record* for each post. An *anchor* names the instance of the backend, or
+ * *Router*, that orders the posts. After a restore of the backend, the members vote for a new one: they *re-anchor*.
  */
 import type { AgentAddress, Content, Ed25519Jwk, HistoryEntry, SignerEntry, UserAddress } from "../types.js";
 import { fromBase64url } from "../util/base64url.js";

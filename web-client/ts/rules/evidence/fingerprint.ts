@@ -1,6 +1,6 @@
 /**
- * A file proves something only under a Registry's key that its reader trusts. This file finds the key that a file names, and gives keys a
- * form that people can compare.
+ * An export or a receipt proves something only under a Registry's key that its reader trusts. This module finds the key that such a file
+ * names, and shortens a key to a *fingerprint* that people can compare.
  */
 import { keyJson, parseJwk } from "./registry_key.js";
 import { ConclaveError, invalidOptions } from "../errors.js";

@@ -63,7 +63,7 @@ function entryOf(event: EndpointEvent, own: AgentAddress): EventLine | undefined
       ];
     case "storage":
       return event.pressure === "none" ? undefined : ["warn", "storage is running out", { pressure: event.pressure }];
-    // The store's owner logs a refusal among the ignored messages. The others only tell a reader to read the store again.
+    // The tab that runs the endpoint logs a refusal among the ignored messages. The others only tell a reader to read the store again.
     case "refusal":
     case "value":
     case "acknowledgment":

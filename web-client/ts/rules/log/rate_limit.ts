@@ -1,8 +1,8 @@
 /**
- * A fixed-window rate limit for the log lines of one message, so that nobody can flood the log.
+ * Other agents can cause log lines, and must not flood the log. This is a fixed-window rate limit for the lines of one message.
  *
- * The *source* of a line is the sender or the conversation that has caused it. One source may use only a tenth of the limit, so it
- * cannot silence the lines about the others.
+ * The *source* of a line is the sender or the conversation that has caused it. One source may use only a tenth of the limit, so it cannot
+ * silence the lines about the others.
  */
 import type { Level } from "./logger.js";
 

@@ -1,6 +1,6 @@
 /**
- * Cloudflare limits an object's storage, and a full object cannot even finish its work. These thresholds warn the app long before, and
- * keep a reserve. Sizes are in bytes. Does no I/O.
+ * Cloudflare limits a Durable Object's storage, and a full object cannot even finish its work. These thresholds warn the app long before,
+ * and keep a reserve. Sizes are in bytes. Does no I/O.
  */
 import { ConclaveError } from "../errors.js";
 import { DAY_MS } from "../util/time.js";
@@ -8,10 +8,10 @@ import { DAY_MS } from "../util/time.js";
 /** The most that an object stores on Cloudflare. */
 export const QUOTA_BYTES = 10e9;
 
-/** An object of this size takes no new values. The rest of its storage is for finishing the work that has begun. */
+/** An object of this size takes no new entries in `Endpoint.values`. The rest of its storage is for finishing the work that has begun. */
 export const NEARLY_FULL_BYTES = 9e9;
 
-/** From this size, the app is told. It then has 2 GB left in which to deploy a successor. */
+/** From this size, the app is told. It then has 2 GB left in which to deploy a successor: a new agent with an empty store. */
 const FILLING_BYTES = 7e9;
 
 /** Whether the object is about to refuse new values. */

@@ -1,6 +1,6 @@
 /**
- * The deployment limits an agent's push subscriptions, and an `AgentObject` can have more topics than that. This file decides which
- * topics keep theirs, and when the shortage is reported. Does no I/O.
+ * An agent that sleeps is woken only for the topics to which it has a push subscription. The deployment limits those, and an `AgentObject`
+ * can have more topics than that. This file decides which topics keep theirs, and when the shortage is reported. Does no I/O.
  *
  * The subscriptions are an LRU cache. A topic is *used* when its conversation is loaded and read, so the topic of a retired or
  * abandoned device grows old by itself.

@@ -6,7 +6,9 @@
 
 /** How far a topic was read. */
 export interface ReadSoFar {
-  /** The id of the last envelope that was read, in decimal digits; `null` if it is from another Router instance, as after a restore. */
+  /**
+   * The id of the last envelope that was read, in decimal digits; `null` if it is from another instance of the backend, as after a restore.
+   */
   readonly readTo: string | null;
   /** When it was last read to its end. */
   readonly readMs: number;
@@ -25,7 +27,9 @@ export interface Newest {
 /** In place of a sequence id: load the conversation, however far it was read. */
 export const IN_ANY_CASE = 0n;
 
-/** Returns the id up to which the topic must be read, if it must. The ids of two Router instances cannot be compared, but times can. */
+/**
+ * Returns the id up to which the topic must be read, if it must. The ids of two instances of the backend cannot be compared, but times can.
+ */
 export function unreadUpTo(
   { readTo, readMs, isUnfinished, isRead }: ReadSoFar,
   newest: Newest | undefined,

@@ -32,13 +32,13 @@ export const LIST_AGE_MS_MAX = 60_000;
 /** A device as the Registry lists it. */
 export type ListedDevice = Omit<Device, "user" | "isNew" | "isAccepted">;
 
-/** A user's stored value. */
+/** What a store keeps of one user's devices. */
 export interface DeviceList {
   /** When the question was sent, on the local clock. */
   readonly askedAt: number;
   /** Whether any answer has had a device. It stays set, or an empty answer would let the next devices pass as the first. */
   readonly hasBegun: boolean;
-  /** Oldest first. */
+  /** Oldest first. A device is `first` if the first answer with any device had it. A later one is `new` until the app accepts it. */
   readonly devices: readonly (ListedDevice & { readonly standing: "first" | "new" | "accepted" })[];
 }
 

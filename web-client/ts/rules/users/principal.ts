@@ -1,6 +1,7 @@
 /**
- * The Registry's list of a user's devices is not signed, but each device's card is. These functions check that a card belongs to a user id.
- * `crates/crypto/src/user.rs` has the same rules.
+ * The Registry's list of a user's devices is not signed, but each device's *card* is: the Registry's record of its name and key. A card has
+ * only the hash of its user's id, the *principal*. These functions check that a card belongs to a user id. `crates/crypto/src/user.rs` has
+ * the same rules.
  */
 import { isUserId } from "../addresses.js";
 import { fromBase64url, toBase64url } from "../util/base64url.js";
@@ -9,7 +10,7 @@ import type { Member } from "../evidence/certified.js";
 const DOMAIN = "org.social-harness/edge/v2/user\0";
 const BASE32 = "abcdefghijklmnopqrstuvwxyz234567";
 
-/** The key of the value that has a device's user, once `@conclave/client/app` has looked it up. */
+/** The key in `Endpoint.values` of a device's user, once `@conclave/client/app` has looked it up. */
 export const userKey = (agent: string): string => `users/of/${agent}`;
 
 /** The `principalId` in the cards of a user's devices. */

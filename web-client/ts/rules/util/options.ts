@@ -1,4 +1,7 @@
-/** Refuses an options object with a name that its function does not know. Ignoring it would hide a mistake, such as a lost token. */
+/**
+ * An ignored option hides a mistake, such as a token under a wrong name. So public functions refuse an options object with a name that they
+ * do not know.
+ */
 import { invalidOptions } from "../errors.js";
 import { tagOf } from "./kinds.js";
 

@@ -1,6 +1,6 @@
 /**
- * Lets objects with `#private` fields work behind a Proxy, such as Vue's `ref`. A method called on a Proxy gets the Proxy as
- * `this`, and the Proxy does not have the private fields.
+ * An app may wrap our objects in a Proxy, as Vue's `ref` does. A method then gets the Proxy as `this`, and the Proxy does not have the
+ * `#private` fields. Binding the methods lets such objects work.
  */
 
 const ORIGINAL = Symbol();
