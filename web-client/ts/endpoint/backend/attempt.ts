@@ -17,12 +17,15 @@ export interface Attempt {
   onChange?: () => void;
   /** Ends this attempt and starts the next at once. */
   restart(): void;
-  /** Reports that the deployment has answered. Await it before `deliver`. Throws if the attempt must stop. */
+  /**
+   * Reports that the deployment has answered. Await it before `deliver`. Throws if the attempt must stop. `routerInstance` is the id of the
+   * backend's order of messages, which a restore changes.
+   */
   confirm(routerInstance?: string): Promise<void>;
   /** Reports that the deployment has answered a message of this stream. So the stream works in both directions. */
   answered(): void;
   /** Backpressure: resolves when the consumer has room for more envelopes. */
   room(): Promise<void> | undefined;
-  /** Passes on the envelopes of a message of `bytes` bytes. Called with none when only targets have changed. */
+  /** Passes on the envelopes of a message of `bytes` bytes. Called with none when only the catch-up targets in `interest` have changed. */
   deliver(envelopes: readonly StoredEnvelope[], bytes: number): void;
 }

@@ -1,6 +1,6 @@
 /**
- * Some programs need only the Backend API, and no agent. `Backend` is their client: it publishes, queries and subscribes to envelopes,
- * without the wasm module.
+ * Some programs need only the Backend API, and no agent. `Backend` is their client, and works without the wasm module. It publishes,
+ * queries and subscribes to *envelopes*: encrypted messages, which the backend stores in ordered lists called *topics*.
  */
 import { ConclaveError, PublishError } from "../../rules/errors.js";
 import { baseAddress } from "../transport/address.js";

@@ -1,6 +1,6 @@
 /**
- * After a lost connection, a subscription must continue each topic where it stopped. This tracks the topics and the position in each.
- * It does no I/O.
+ * After a lost connection, a subscription must continue each topic where it stopped. `Interest` is the set of subscribed topics, with the
+ * position in each, and it knows which of them the open stream has been told about. It does no I/O.
  */
 import type { Topic } from "./types.js";
 
@@ -11,7 +11,7 @@ export interface Registration {
   position: bigint;
   /** The last sequence id that the reader consumed. */
   taken: bigint;
-  /** The topic's head when the stream registered it; `undefined` before that. */
+  /** The topic's newest sequence id when a stream registered it; `undefined` before that. The reader has caught up when it gets there. */
   target: bigint | undefined;
   /** Like `target`, but for the current stream only: it is learned anew after each lost connection. */
   head: bigint | undefined;
@@ -35,7 +35,9 @@ export class Interest {
   readonly #removed = new Set<Topic>();
   /** Topics that the reader has not yet consumed up to their target. */
   readonly #behind = new Set<Registration>();
+  /** The id of the last update that was sent on the open stream. */
   #asked = 0n;
+  /** The id of the last update that the server has acknowledged. */
   #applied = 0n;
 
   get size(): number {

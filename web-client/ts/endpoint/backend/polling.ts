@@ -1,4 +1,7 @@
-/** Reads topics with repeated queries, for networks that let no stream through. */
+/**
+ * Some networks let no stream through, for example because a proxy buffers whole responses. This then reads the topics with repeated
+ * queries, as the last resort of `TopicReader`.
+ */
 import { delayAfter } from "../transport/retry.js";
 import type { Attempt } from "./attempt.js";
 import { groups, type Rpc } from "./calls.js";
@@ -20,7 +23,7 @@ const ENTRY_BYTES_MAX = 256;
 /** One attempt at polling. */
 export class Poller {
   readonly #attempt: Attempt;
-  /** The Router instance that sent the last response. */
+  /** The id of the backend's order of messages (the *Router instance*) in the last response. A restore of the backend changes it. */
   #instance: string | undefined;
   /** The size of the last response. */
   #bytes = 0;
@@ -89,7 +92,7 @@ export class Poller {
     const options = { signal, timeoutMs: QUERY_TIMEOUT_MS };
     const { message, routerInstance } = await connection.unary(rpc.path, encode(rpc.request, request), options);
     const result = decode(rpc.response, message) as Result;
-    // A stream breaks when the Router is replaced. Polling has only this header to notice it, and a proxy may strip it.
+    // A stream breaks when the backend is restored. Polling has only this header to notice it, and a proxy may strip it.
     if (routerInstance === undefined || routerInstance !== this.#instance) await this.#attempt.confirm();
     this.#instance = routerInstance;
     this.#bytes = message.length;

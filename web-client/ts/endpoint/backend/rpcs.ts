@@ -1,4 +1,4 @@
-/** The unary RPCs of the Backend API: each one's path and messages. */
+/** There are no generated gRPC stubs. Instead, this lists the path and the message tables of each unary RPC, for `call` in `calls.ts`. */
 import type { Rpc } from "./calls.js";
 import * as tables from "./tables.js";
 

@@ -1,4 +1,10 @@
-/** Reads topics from one stream: Subscribe over a WebSocket, or SubscribeStatic over a response body (Backend API, section 5). */
+/**
+ * A subscriber wants new envelopes at once, so `TopicReader` prefers a stream to polling. This reads one stream until it ends (Backend API,
+ * section 5). Start at `readStream`.
+ *
+ * There are two kinds. Subscribe runs over a WebSocket, and *updates* change its topics while it is open. SubscribeStatic runs over a
+ * response body, and must be opened again for a new topic.
+ */
 import { CallFailure, localEnd } from "../transport/status.js";
 import { REOPEN, SILENCE_DEFAULT_MS, type Stream } from "../transport/stream.js";
 import { startTimer } from "../time/timer.js";
@@ -27,6 +33,7 @@ type Frame =
   | { kind: "ping" | "pong"; nonce: bigint }
   | { kind: "keepalive" };
 
+/** The newest sequence id of a topic when the stream registered it. A reader that reaches it has caught up. */
 interface Target {
   topic: Topic;
   through: bigint;

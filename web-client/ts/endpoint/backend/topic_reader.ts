@@ -1,8 +1,8 @@
 /**
- * Follows a changing set of topics across lost connections, with no gap and no repeat. `Subscription` and the endpoint's `Feed`
- * are both built on it.
+ * Connections break, and some networks block WebSockets or all streams, but a subscriber must get every envelope once. This follows a
+ * changing set of topics with no gap and no repeat. It tries a WebSocket, then a streaming response, then polling (docs/decisions/0015).
  *
- * It tries a WebSocket, then a streaming response, then polling (docs/decisions/0015). Start reading at `#run`.
+ * `Subscription` and the endpoint's `Feed` are both built on it. Start reading at `#run`.
  */
 import { sleep } from "../time/timer.js";
 import type { Connection } from "../transport/connection.js";
@@ -25,13 +25,13 @@ export interface Received {
   readonly registration: Registration;
 }
 
-/** The owner of a {@link TopicReader}. If `prepare` or `verify` throws, the attempt has failed. */
+/** The user of a {@link TopicReader}. If `prepare` or `verify` throws, the attempt has failed. */
 export interface Consumer {
   /** Runs before each attempt, even with no topics. Returns the deployment's limits. */
   prepare(signal: AbortSignal): Limits | Promise<Limits>;
   /**
    * Runs after the deployment has answered and before its envelopes are accepted. It may call `restart` to discard them.
-   * `routerInstance` is set if the stream has named it.
+   * `routerInstance` is set if the stream has named it. It is the id of the backend's order of messages, which a restore changes.
    */
   verify?(signal: AbortSignal, routerInstance: string | undefined): Promise<void>;
   /** An attempt has reached the deployment. */
@@ -50,6 +50,7 @@ export interface Consumer {
 interface Progress {
   connectedAt: number | undefined;
   hasNewEnvelopes: boolean;
+  /** Whether the deployment has answered a message of the client, so that the socket works in both directions. */
   wasAnswered: boolean;
 }
 
@@ -61,6 +62,7 @@ export class TopicReader {
   #abortAttempt = new AbortController();
   #attempt: Attempt | undefined;
   #shouldPoll = false;
+  /** How many WebSockets in a row began, but failed before they had answered anything. */
   #muteSockets = 0;
 
   constructor(connection: Connection, interest: Interest, consumer: Consumer, signal: AbortSignal) {

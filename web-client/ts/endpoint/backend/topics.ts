@@ -1,4 +1,7 @@
-/** Builds and parses topics. A topic is one kind byte and an identifier (TOPIC-001). */
+/**
+ * The backend stores each envelope in an ordered list, its *topic*, and a reader must name the topics that it wants. This builds and checks
+ * those names. A name is one kind byte and an identifier, such as a group's id (TOPIC-001).
+ */
 import { ConclaveError } from "../../rules/errors.js";
 import { isBytes } from "../../rules/util/kinds.js";
 import { commitLogEntryGroup } from "./tables.js";

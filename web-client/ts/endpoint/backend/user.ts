@@ -1,4 +1,7 @@
-/** The Registry's message `User`, which answers a lookup of a user and the report of an opening. */
+/**
+ * The Registry, the deployment's directory of agents, lists a user's devices in the message `User`. Two calls get it as their answer: the
+ * lookup of a user, and a device's report that it is open. This has the message's table and its conversion for both.
+ */
 import type { ListedDevice } from "../../rules/users/device_list.js";
 
 const DEVICE = {

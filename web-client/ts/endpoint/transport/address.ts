@@ -1,4 +1,4 @@
-/** Validates and normalizes a deployment's URL. */
+/** An app can write a deployment's URL in many forms, but each RPC's path is appended to it. This checks it and gives it one form. */
 
 /** Only these forms are relative. Otherwise `conclave.example` would silently be a folder of the page. */
 const RELATIVE = /^\.{0,2}\//;

@@ -17,6 +17,7 @@ export class ProofSource {
   /** Unset until the agent is registered. Calls carry no proof until then. */
   sign: Sign | undefined;
   readonly #fetchIdentifier: () => Promise<string>;
+  /** The deployment's identifier, which every proof names. */
   #identifier: Promise<string> | undefined;
   #proof: { readonly text: string; readonly signedAt: number } | undefined;
   /** The deployment's time minus the local time. */

@@ -1,6 +1,9 @@
 /**
- * A shareable connection to a deployment: unary calls, streams, one credential and one set of call counters. It treats
- * messages as bytes, and runs in windows, workers and Node.
+ * Every call to a deployment needs a credential and a timeout, must wait at rate limits, and must recover when the network changes.
+ * `Connection` does that for unary calls and streams, and treats messages as bytes. Start at `unary` and `openDuplex`.
+ *
+ * A `Backend` and several endpoints can share one connection. Each endpoint uses a *view* of it, which adds its log and its agent's
+ * *proof*: a signed token that says which agent calls.
  */
 import { Log } from "../../rules/log/log.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
@@ -35,7 +38,7 @@ export const CONNECTION: unique symbol = Symbol("connection");
 /** How to make a unary call. */
 export interface CallOptions {
   readonly timeoutMs?: number;
-  /** The only Router instance that may run the call. */
+  /** The call may run only in this *Router instance*: the id of the backend's order of messages, which a restore changes. */
   readonly expectedRouterInstance?: string | undefined;
   /** Sends no credential and no proof (CONF-029). */
   readonly isPublic?: boolean;
@@ -62,9 +65,11 @@ class Shared {
   readonly streams = new Set<Stream>();
   /** The streams that use a response body instead of a WebSocket. */
   readonly bodies = new Set<Stream>();
+  /** The waits before retries that are running. Aborting one starts its retry at once. */
   readonly pauses = new Set<AbortController>();
   /** The last call of {@link reconnect}. Each call makes a new object. */
   lastWake = { atMs: -Infinity };
+  /** Whether a test WebSocket is running; see `#try`. */
   isTrying = false;
   /** The path at which a WebSocket failed. That suggests blocking only if a response body gets through. */
   suspect: string | undefined;
@@ -92,6 +97,7 @@ export class Connection {
   #proofs: ProofSource | undefined;
   /** The latest stream over a WebSocket. An agent's calls travel on it. */
   #duplex: Stream | undefined;
+  /** Returns, once, the WebSocket that `prepareDuplex` has begun to connect. */
   #takeEarlySocket: (() => WebSocket | undefined) | undefined;
 
   /** @throws TypeError that names the wrong option. */

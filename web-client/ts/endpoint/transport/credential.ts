@@ -48,6 +48,7 @@ export class CredentialSource {
   readonly #credential: Credential | undefined;
   #token: Promise<string> | undefined;
   #isLogin = false;
+  /** Whether the deployment has ever served a call or a stream of this connection. */
   #wasAccepted = false;
 
   /** @throws TypeError if `credential` has the wrong type. */
@@ -118,6 +119,7 @@ export class CredentialSource {
   /**
    * Looks at the last end of a call or stream, and marks a refusal that may pass by itself: the credential can change, and it
    * has worked before or is only out of date. A caller that was never served learns at once that it is not logged in.
+   * `isRegistered` says that the caller is a registered agent, which must have been served before.
    */
   review(end: End, isRegistered: boolean): End {
     const canChange = this.isRenewable || (this.#isLogin && this.#credential === undefined);

@@ -1,6 +1,7 @@
 /**
- * Writes and reads gRPC-Web frames: a flag byte, a four-byte big-endian length, and the payload. Invalid input ends the
- * response with an error status; it never throws.
+ * A browser has no native gRPC, so calls use gRPC-Web, which puts the messages and the final status into the body as frames. This writes
+ * and reads them: a flag byte, a four-byte big-endian length, and the payload. Invalid input ends the response with an error status; it
+ * never throws.
  */
 import { type End, endOf, localEnd } from "./status.js";
 import type { Bytes } from "../../rules/util/bytes.js";
@@ -14,11 +15,14 @@ const HEADER_BYTES = 5;
 export const MESSAGE = 0;
 /** The flag of trailers. */
 export const TRAILERS = 0x80;
-/** The flag of a head frame, which carries a call's headers (docs/decisions/0012). */
+/**
+ * The flag of a head frame, our addition to gRPC-Web. It carries a call's headers on a WebSocket, or where HTTP headers would cost a CORS
+ * preflight (docs/decisions/0012).
+ */
 const HEAD = 0x40;
 /** The content type of a body of frames. */
 export const GRPC_WEB = "application/grpc-web+proto";
-/** The header that names the Router instance that answered. */
+/** The header with the id of the backend's order of messages. A restore of the backend changes that id. */
 export const ROUTER_INSTANCE = "conclave-router-instance";
 
 /** Headers by their names in lower case. */

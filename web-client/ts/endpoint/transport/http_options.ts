@@ -1,4 +1,4 @@
-/** The options that take requests past a login or a proxy in front of the deployment. */
+/** A login or a proxy in front of the deployment may want cookies or headers of its own. These options send them, and this checks them. */
 import { isPromise } from "../../rules/util/kinds.js";
 
 /**

@@ -1,4 +1,8 @@
-/** Sends a call with `fetch`. From another origin, it avoids the CORS preflight where it can (docs/decisions/0012). */
+/**
+ * From another origin, a call with its own HTTP headers costs a CORS preflight, which is one more round trip. So this sends a call with
+ * `fetch`, and there puts the headers at the start of the body, in a *head frame*. If a proxy refuses that, it sends real headers
+ * (docs/decisions/0012).
+ */
 import { type Fields, GRPC_WEB, withHead } from "./frames.js";
 import type { HttpSettings } from "./http_options.js";
 import { untimedFetch } from "./untimed_fetch.js";

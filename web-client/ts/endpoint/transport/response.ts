@@ -1,4 +1,7 @@
-/** Sends gRPC-Web requests on a WebSocket or with `fetch`, and reads their responses. */
+/**
+ * A request travels on an open WebSocket if it can, and otherwise with `fetch`. This hides the difference: it sends one gRPC-Web request,
+ * and yields the response's messages and then its status.
+ */
 import { abortable } from "../../rules/util/abort.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { type Caller, fieldsOf } from "./credential.js";
@@ -7,7 +10,7 @@ import type { HttpSender } from "./http_sender.js";
 import type { SocketCalls } from "./socket_calls.js";
 import { CallFailure, type End, endOfHead, localEnd } from "./status.js";
 
-/** The header that restricts a publish to one Router instance. */
+/** The header that restricts a publish to one *Router instance*: the id of the backend's order of messages, which a restore changes. */
 const EXPECTED_ROUTER_INSTANCE = "conclave-expected-router-instance";
 
 export interface RequestOptions extends Caller {

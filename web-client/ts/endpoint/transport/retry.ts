@@ -1,4 +1,7 @@
-/** Decides which failures are retried, and after what delay (API-284), for calls, subscriptions and the wasm module. */
+/**
+ * Calls, subscriptions and the wasm module must agree on which failures are worth another attempt. This decides that, and the delay before
+ * the attempt (API-284). An `End` is the gRPC status with which a call or a stream ended.
+ */
 import { backoffMs } from "../../rules/util/time.js";
 import type { Code, End } from "./status.js";
 

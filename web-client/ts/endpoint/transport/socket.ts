@@ -1,6 +1,9 @@
 /**
- * `fetch` cannot stream in both directions in a browser, so this runs a stream over a WebSocket (docs/decisions/0012). Every message
- * is one binary frame, and the server's last message is a trailer frame. An endpoint's socket also carries head frames and calls.
+ * `fetch` cannot stream in both directions in a browser, so this runs a stream over a WebSocket (docs/decisions/0012). Every message is one
+ * binary frame, and the server's last message is a trailer frame. Start at `carryBySocket`.
+ *
+ * An endpoint's socket also carries unary calls; see `socket_calls.ts`. Each side then begins with a *head frame*, which holds headers. The
+ * client's has the token and the agent's proof, and the server's is called the *greeting*.
  */
 import { toBase64url } from "../../rules/util/base64url.js";
 import { isArrayBuffer } from "../../rules/util/kinds.js";
@@ -53,8 +56,8 @@ export function hasWebSockets(): boolean {
 }
 
 /**
- * Connects before the caller is known. Returns a function that hands the socket over once, if it is still usable. A
- * socket that nobody takes is closed after a while, or when the signal aborts.
+ * Connects before the token and the proof are known, to save time. Returns a function that returns the socket once, if it is still
+ * usable. A socket that nobody takes is closed after a while, or when the signal aborts.
  */
 export function connectEarly(url: string, signal: AbortSignal): () => WebSocket | undefined {
   let socket: WebSocket | undefined;

@@ -5,7 +5,7 @@
 import { type Fields, GRPC_WEB, ROUTER_INSTANCE, splitHead, withHead } from "./frames.js";
 import type { Bytes } from "../../rules/util/bytes.js";
 
-/** Both are safe to repeat over HTTP. */
+/** The RPCs that may use the socket. Both are safe to repeat over HTTP. */
 const CARRIED = /(PublishService\/Publish|RegistryService\/Lookup)$/;
 const RUNNING_MAX = 8;
 const CALL_BYTES_MAX = 128 * 1024;
@@ -13,6 +13,7 @@ const CALL_BYTES_MAX = 128 * 1024;
 const ANSWER_MS = 5_000;
 /** A socket that takes no more calls is replaced after this long without a call. Replacing it interrupts delivery. */
 const REPLACE_AFTER_MS = 10_000;
+/** The number of the gRPC status UNAVAILABLE. */
 const UNAVAILABLE = "14";
 
 /** An answer that arrived whole. A `Response` would put its bytes into a stream, only to have them read out again. */
@@ -24,12 +25,17 @@ export interface SocketAnswer {
 
 /** The calls of one socket. */
 export class SocketCalls {
-  /** The Router instance of the socket's stream, once the server has greeted. */
+  /** The id of the backend's order of messages, which a restore changes. The server names it in its first message, the *greeting*. */
   routerInstance: string | undefined;
   readonly #send: (message: Bytes) => void;
+  /** Ends the socket's stream, so that its reader opens a new socket. */
   readonly #replace: () => void;
   /** An aborted call stays here until its answer, because the server still counts it. */
   readonly #running = new Map<string, (answer?: SocketAnswer) => void>();
+  /**
+   * `off`: the server has not offered calls, or the socket is closed. `open`: it takes calls. `spent`: the server said stop or an answer
+   * was late, so calls use HTTP until the socket is replaced.
+   */
   #state: "off" | "open" | "spent" = "off";
   #lastId = 0;
   #replacement: ReturnType<typeof setTimeout> | undefined;

@@ -1,4 +1,4 @@
-/** Counts the calls of each backend RPC (API-292 to API-295). */
+/** An app can ask how many calls it has made, with `statistics()`. This counts the calls of each backend RPC (API-292 to API-295). */
 
 /** Calls by RPC, since the connection was made or its statistics were cleared. Each attempt counts. */
 export interface Statistics {

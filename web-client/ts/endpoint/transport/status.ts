@@ -1,4 +1,7 @@
-/** Defines the gRPC status codes and reads a call's status from headers or trailers. */
+/**
+ * A call can be ended by the deployment, by a proxy or by a broken network, and only the deployment's own status says what became of the
+ * request. `End` describes all three as a gRPC status, and records whether the server sent it. This reads it from headers or trailers.
+ */
 import { describeError } from "../../rules/util/foreign_error.js";
 
 /** The codes in the order of their numbers, 0 to 16. */
@@ -67,7 +70,7 @@ export function explain(end: End): string {
 /** A call that failed. */
 export class CallFailure extends Error {
   readonly end: End;
-  /** The Router instance that answered, where the response names it. */
+  /** The id of the backend's order of messages, where the response names it. A restore of the backend changes it. */
   readonly routerInstance: string | undefined;
 
   constructor(end: End, routerInstance?: string) {

@@ -50,12 +50,15 @@ export class Stream {
   readonly #onClosed: () => void;
   readonly #arrived: Arrival[] = [];
   #waitingBytes = 0;
+  /** Resolves the `next` call that is waiting. */
   #reader: ((arrival: Arrival) => void) | undefined;
+  /** The promise of that call, which concurrent calls share. */
   #reading: Promise<Arrival> | undefined;
   #carrier: Carrier | undefined;
   #phase: Phase = { kind: "starting", sent: [], isRenewed: false };
   #cancelSilenceTimer: (() => void) | undefined;
   #silenceMs = SILENCE_DEFAULT_MS;
+  /** A message that the server answers at once. `check` sends it to test the connection. */
   #probe: Uint8Array | undefined;
 
   constructor(credential: CredentialSource, proofs: ProofSource | undefined, carry: Carry, onClosed: () => void) {
