@@ -1,7 +1,7 @@
 /**
- * An address does not identify a deployment: one can have several addresses, and another can take its place. This finds out which
- * deployment answers. Its identifier selects the store, and its Registry's key shows whether the store really belongs to it. See
- * `docs/decisions/0016-store-openings.md`.
+ * An address does not identify a deployment: one can have several addresses, and another can take its place. So when an endpoint opens,
+ * this finds out which deployment answers. Its identifier selects the store. The key of its Registry, the service that signs agents' names,
+ * shows whether the store really belongs to it. Start at `chooseStore`; see `docs/decisions/0016-store-openings.md`.
  */
 import { errorFields } from "../../rules/log/line.js";
 import { settlementOf } from "../../rules/util/settlement.js";
@@ -80,7 +80,7 @@ export async function chooseStore(
   };
   const first = await host.firstStore?.(url, name);
   if (first !== undefined) {
-    // Without an answer, the next opening finds the store by its address.
+    // Without an answer, the next `open` finds the store by its address.
     const answer = fetchIdentifier(connection, { signal })
       .then((identifier) => remember(url, identifier))
       .catch(log.onFailure("identifying the deployment"));

@@ -17,10 +17,12 @@ const GET_CALLER = {
   response: { fields: { userId: [1, "string", "optional"], hasUsers: [2, "bool"] } },
 } as const;
 
-/** The user of a device. */
+/** The person who is logged in. The agent of each of her browsers is called a *device*. */
 export interface Login {
   readonly user: UserAddress;
-  /** It stands where other agents have their name: in the store's name, and between tabs. No name looks like it. */
+  /**
+   * A hash of the user's id. It replaces the agent's name in the store's name and in messages between tabs. No agent's name looks like it.
+   */
   readonly principalId: string;
 }
 

@@ -1,4 +1,4 @@
-/** The options of `Endpoint.open`, and the check of their names. */
+/** Everything that an app can pass to `Endpoint.open`. JavaScript ignores a misspelt option in silence, so this also checks their names. */
 import type { Logger } from "../../rules/log/logger.js";
 import type { AgentAddress, Invitation, Ed25519Jwk, OpeningProgress, UserAddress } from "../../rules/types.js";
 import { type Names, optionCheck } from "../../rules/util/options.js";

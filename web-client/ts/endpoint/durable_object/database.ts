@@ -15,7 +15,7 @@ import type { ObjectStorage } from "./storage.js";
 /** An object cannot set SQLite's `user_version`, so this is stored as a value. */
 type Layout = Pick<Database, "version" | "tables">;
 
-/** The table that has nearly all of a large store's bytes. */
+/** The table that has nearly all of a large store's bytes. To save room, several of its rows share one row of SQLite. */
 const PACKED_TABLE = "certified_records";
 
 const readerOf = (table: string) => (table === PACKED_TABLE ? readPacked : readTable);
@@ -106,6 +106,7 @@ export class ObjectDatabase implements Database {
     );
   }
 
+  /** The table's name in SQLite, which keeps it apart from the tables of the app and of other databases. */
   #own(table: string): string {
     return `conclave/${this.#name}/${table}`;
   }

@@ -11,7 +11,7 @@ import { storeDatabases } from "../opening/store_databases.js";
 import { ObjectDatabase } from "./database.js";
 import type { ObjectStorage } from "./storage.js";
 
-/** `prefix` keeps the databases of a successor apart from those of former agents. */
+/** An app can replace an object's agent with a new one. `prefix` keeps each agent's databases apart from those of the earlier ones. */
 export function objectHost(storage: ObjectStorage, onError: (error: Error) => void, prefix = ""): Host {
   return {
     lazy: { onError },
@@ -20,7 +20,7 @@ export function objectHost(storage: ObjectStorage, onError: (error: Error) => vo
     fileBytesMax: OBJECT_FILE_BYTES_MAX,
     peers: () => NO_PEERS,
     withLock: (_store, action) => action(),
-    // A wrapping key would have to lie beside the seed.
+    // The seed of the agent's key is not encrypted, because the key for that would have to lie beside it.
     vault: () => ({ wrap: async (seed) => seed, unwrap: async (seed) => seed, destroy: async () => undefined }),
     usage: async () => ({ persisted: true, usage: storage.sql.databaseSize, quota: QUOTA_BYTES }),
     existing: async (name) => ObjectDatabase.existing(storage, prefix + name),

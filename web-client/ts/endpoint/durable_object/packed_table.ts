@@ -16,7 +16,7 @@ const FULL_BYTES = 16 * 1024;
 
 /**
  * Begins every pack, and names its version. Then each row follows as its key and its value, both with their length in front.
- * A certified record begins with a hash, so nobody can make one that begins like this.
+ * A value outside a pack is a record of a conversation. It begins with a hash, so nobody can make one that begins like this.
  */
 const MAGIC = new TextEncoder().encode("conclave/pack/v1");
 

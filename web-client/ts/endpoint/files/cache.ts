@@ -66,7 +66,7 @@ export class FileCache {
   readonly #store: string;
   readonly #log: Log;
   readonly #max: typeof CACHE_MAX;
-  /** SQLite refuses a connection's write after that of another. So this tab uses one connection at a time. */
+  /** The end of this tab's queue of work. It uses one connection at a time, because SQLite refuses a connection's write after another's. */
   #previous: Promise<unknown> = Promise.resolve();
 
   constructor(host: Host, store: string, log: Log, max = CACHE_MAX) {

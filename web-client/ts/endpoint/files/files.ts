@@ -2,8 +2,8 @@
  * A file is too large for a post. So it is encrypted and uploaded by itself, and the post has its digest and its key. This attaches
  * and downloads such files (decision 0064). Start at `Files.attach`.
  *
- * The calling tab encrypts and transfers, so no file crosses between tabs. Only `CreateUpload` goes through the store's owner,
- * which has the agent's proof.
+ * The calling tab encrypts and transfers, so no file crosses between tabs. Only `CreateUpload`, which asks for permission to upload,
+ * goes through the tab that runs the agent: only that tab can prove to the deployment which agent calls.
  */
 import { FILE_BYTES_MAX } from "../../rules/content/fields.js";
 import { type FilePart, readFiles } from "../../rules/content/read.js";

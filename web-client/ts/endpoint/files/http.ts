@@ -1,8 +1,9 @@
 /**
- * Uploads and downloads ciphertexts at `/files/<digest>` of this agent's own deployment. Start at `FileHttp`.
+ * An encrypted file travels by plain HTTP, at `/files/<digest>` of this agent's own deployment. A transfer can be long, stall or break, so
+ * this reports progress, times out and retries. Start at `FileHttp`.
  *
- * No address comes from a post or from a response, so nobody can make the client call another server. A request has no token and no
- * proof (ATCH-027), but it has the options that take it past a proxy.
+ * No address comes from a post or from a response, so nobody can make the client call another server. A request has no token and does not
+ * name the agent (ATCH-027), but it has the options that take it past a proxy.
  */
 import { ConclaveError } from "../../rules/errors.js";
 import type { HttpSettings } from "../transport/http_options.js";

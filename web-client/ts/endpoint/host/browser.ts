@@ -10,7 +10,9 @@ import { abandon, list, onFault, open, remove, withRetries } from "./indexed_db.
 import { seedVault } from "./keys/seed_vault.js";
 import { singleRow, withDatabase } from "./rows.js";
 
-/** In IndexedDB, because workers have no `localStorage`. */
+/**
+ * The row that remembers which deployment an address, or a store, belongs to. It is in IndexedDB, because workers have no `localStorage`.
+ */
 const identifierAt = (url: string) => singleRow(browser, "conclave addresses", "identifiers", [url]);
 
 /** Throws if it cannot tell. A failure must not pass for "absent": the agent would get a second store. */
@@ -40,7 +42,7 @@ export const browser: PlatformHost = {
     for (const store of (await databasesOf(name)) ?? [byAddress]) {
       if (store.endsWith(` ${name}`) && (await browser.recallIdentifier(store)) === identifier) return store;
     }
-    // A first store whose identifier was never remembered. Ignoring it would create a second agent.
+    // `firstStore` may have named a store by the address, and its identifier was never remembered. Ignoring it would create a second agent.
     const isUnclaimed =
       !(await exists(current)) &&
       (await exists(byAddress)) &&

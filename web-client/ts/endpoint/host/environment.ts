@@ -1,4 +1,4 @@
-/** Checks that an agent can be stored here, before a missing API shows as a `TypeError` somewhere deeper. */
+/** A browser may lack or forbid IndexedDB or Web Locks. This checks for both first, so that the app gets advice and not a `TypeError`. */
 import { ConclaveError } from "../../rules/errors.js";
 
 /** Creates the error for a page that may not store. */

@@ -58,7 +58,10 @@ export interface Channel {
   close(): void;
 }
 
-/** Connects one user of a store to the others. A user is called a *tab*, also if it is a worker or a process. */
+/**
+ * Connects one user of a store to the others. A user is called a *tab*, also if it is a worker or a process. The tab that holds the store's
+ * lock is the *owner*: it runs the agent, and the other tabs send it their calls.
+ */
 export interface Peers {
   /** Opens the channel between a tab and the owner. Without a tab, opens the channel of the whole store. */
   channel(tab: string | undefined, onMessage: (message: unknown) => void): Channel;
@@ -79,9 +82,12 @@ export interface Peers {
 
 /** Keeps stores, and connects their users. A caller can pass its own; see `HOST` in `select.ts`. */
 export interface Host extends Databases {
-  /** Present if its databases have `readNow`. `onError` learns of each quarantined conversation, and of the limit on subscriptions. */
+  /**
+   * Present if its databases have `readNow`, so that conversations are loaded on demand. `onError` learns of each conversation that is
+   * quarantined because it is damaged, and of the limit on subscriptions.
+   */
   readonly lazy?: { onError(error: ConclaveError): void };
-  /** In place of the default quota, an agent's values may grow until the whole store has `bytesMax`. */
+  /** In place of the default quota, the small JSON values that an app keeps in the store may grow until the whole store has `bytesMax`. */
   readonly valuesQuota?: { readonly bytesMax: number; readonly storeBytes: () => number };
   /** Where a store is, in words for an error message. */
   describe?(store: string): string;
@@ -92,6 +98,7 @@ export interface Host extends Databases {
   peers(store: string): Peers;
   /** Runs an action with the store's lock held. Throws `store-locked` if another tab still holds it after `waitMs`, by default 0. */
   withLock<T>(store: string, action: () => Promise<T>, waitMs?: number): Promise<T>;
+  /** Encrypts the seed of the agent's key for this store, if the host can. */
   vault(store: string): SeedVault;
   /** Deletes a database, if it exists. */
   remove(name: string): Promise<void>;
@@ -113,7 +120,7 @@ export interface PlatformHost extends Host {
   firstStore?(url: string, name: string): Promise<string | undefined>;
   /** The identifier of the deployment that last answered at `url`, to find a store offline. */
   recallIdentifier(url: string): Promise<string | undefined>;
-  /** If this fails, the next opening needs the network. */
+  /** If this fails, the agent cannot be opened offline next time. */
   rememberIdentifier(url: string, identifier: string): Promise<void>;
 }
 

@@ -31,9 +31,10 @@ const CODES: Readonly<Record<string, ErrorCode>> = {
 /** The open connections, each with a function that aborts its transaction and closes it. */
 const connections = new Map<IDBDatabase, () => void>();
 
-/** For each store that this context owns, what to call after a fault. */
+/** For each store whose lock this page or worker holds, what to call after a *fault*: a failure that a new connection may mend. */
 const faultListeners = new Map<string, (reason: string) => void>();
 
+/** A store's other databases have its name, a space and a suffix, such as `key` or `files`. */
 const belongsTo = (store: string, name: string): boolean => `${name} `.startsWith(`${store} `);
 
 /** Safari fails every request in this way once it has lost its storage process, as it can during a sleep. */
@@ -75,8 +76,8 @@ export async function withRetries<T>(work: () => Promise<T>): Promise<T> {
 }
 
 /**
- * Ends this context's use of a store's databases before it returns. An open transaction of a suspended page would block the next
- * owner, and an open connection would let the old endpoint write again when the page resumes.
+ * Ends this context's use of a store's databases before it returns. An open transaction of a suspended page would block the tab that takes
+ * the store's lock next, and an open connection would let the old endpoint write again when the page resumes.
  */
 export function abandon(store: string): void {
   for (const [{ name }, interrupt] of connections) if (belongsTo(store, name)) interrupt();

@@ -1,6 +1,6 @@
 /**
- * Tabs must agree on who owns a store, and must notice when one of them dies. Web Locks do both: a lock is released however its tab
- * ends, so waiting for one detects that the tab has gone.
+ * Several tabs can open one store, but only one may run its agent. They must agree on which, and must notice when one of them dies. Web
+ * Locks do both: a lock is released however its tab ends, so waiting for one detects that the tab has gone.
  */
 import { ConclaveError } from "../../rules/errors.js";
 import { startTimer } from "../time/timer.js";

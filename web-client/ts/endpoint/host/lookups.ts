@@ -1,4 +1,7 @@
-/** A `Lookup` is an array, because the wasm module makes lookups too. These functions name its kinds and parts for TypeScript's callers. */
+/**
+ * A `Lookup`, one read of a database, is an array, because the wasm module makes lookups too. An array is hard to read, so these functions
+ * name its kinds and parts for TypeScript's callers.
+ */
 import type { Key, Lookup } from "./host.js";
 
 export const rowAt = (table: string, key: Key): Lookup => [table, "at", key, 1];

@@ -1,4 +1,7 @@
-/** Some stores are never shared, such as a Durable Object's. Their endpoint still runs the election among tabs, and wins it at once. */
+/**
+ * Some stores are never shared, such as a Durable Object's. Their endpoint still runs the code by which browser tabs choose the one that
+ * runs the agent. With these peers, it wins at once.
+ */
 import type { Peers } from "./host.js";
 
 const nothing = (): void => undefined;

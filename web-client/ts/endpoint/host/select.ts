@@ -1,4 +1,7 @@
-/** The same code opens a store in a browser, in a file, in memory and in a Durable Object. This chooses the host for a store. */
+/**
+ * The same code opens a store in a browser, in a file, in memory and in a Durable Object. Each has its own *host*, which provides the
+ * databases and locks. This chooses the host for a store.
+ */
 import { LONE_SURROGATE } from "../../rules/content/encode.js";
 import { invalidOptions } from "../../rules/errors.js";
 import { isUrl } from "../../rules/util/kinds.js";
@@ -6,14 +9,14 @@ import { browser } from "./browser.js";
 import type { Databases, FileHost, Host, PlatformHost } from "./host.js";
 
 /**
- * The key of an option that passes a {@link Host}, such as a Durable Object's. That host has one store, {@link PASSED_STORE}. An opening
- * on it shares nothing with any other opening but the compiled module.
+ * The key of an option that passes a {@link Host}, such as a Durable Object's. That host has one store, {@link PASSED_STORE}. An endpoint
+ * on such a *passed host* shares nothing with other endpoints but the compiled module.
  */
 export const HOST = Symbol("host");
 
 export const PASSED_STORE = "agent";
 
-/** A constant of the process. A passed host never reads it. */
+/** The host of Node, Bun and Deno; `undefined` elsewhere. It is a constant of the process, and a passed host never reads it. */
 let files: FileHost | undefined;
 
 /** Called by the package's entry for Node, Bun and Deno. */

@@ -1,11 +1,14 @@
-/** Reads and writes ordered tables in SQLite: in a file, or in a Durable Object. Each table has the columns `key` and `value`. */
+/**
+ * A store in a file and one in a Durable Object both keep their tables in SQLite. This is the SQL that they share, to read and write rows
+ * in key order. Each table has the columns `key` and `value`.
+ */
 import type { Change, Lookup, Row } from "./host.js";
 import { beyond, decodeKey, encodeKey } from "./sql_keys.js";
 
 /** Runs one statement and returns its rows. A blob is a `Uint8Array`. */
 export type RunSql = (statement: string, ...values: (Uint8Array | number)[]) => readonly Record<string, unknown>[];
 
-/** The file of a moved agent names its tables, so a name is untrusted. */
+/** Quotes a table's name. It is untrusted: when an agent moves here from another device, the names come from a file. */
 export const quoted = (table: string): string => `"${table.replaceAll('"', '""')}"`;
 
 /** The statement that creates a missing table. */

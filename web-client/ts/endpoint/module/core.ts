@@ -1,6 +1,6 @@
 /**
- * The protocol's rules run in a wasm module, which must be started before use. This starts one instance for a whole page or process
- * (`loadCore`), or one for a single opening (`startCore`).
+ * The protocol's rules run in a wasm module, the *core*, which must be started before use. This starts one instance for a whole page or
+ * process (`loadCore`), or one that its caller shares with nobody (`startCore`).
  */
 // A static import, because service workers forbid `import()`.
 import { compileModule, mismatch, type WasmSource } from "./source.js";

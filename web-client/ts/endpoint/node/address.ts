@@ -1,6 +1,6 @@
 /**
- * Other processes must find the socket on which a store's owner listens. The owner writes a random address to `<store>.owner`, which
- * only this user can read.
+ * The process that has a store's lock, its *owner*, listens on a local socket, and other processes must find that socket. So the owner
+ * writes a random address to `<store>.owner`, which only this user can read.
  *
  * The socket is not beside the store, because a socket's path ends at 104 bytes. It has no fixed name, because another user
  * could take that name first.

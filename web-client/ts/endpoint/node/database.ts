@@ -16,7 +16,7 @@ const APPLICATION_ID = 0x434e434c;
 /** How long to wait while another connection recovers or checkpoints the write-ahead log. */
 const BUSY_WAIT_MS = 2_000;
 
-/** The rows with the agent's key and its card; see `src/endpoint/identity.rs`. */
+/** The rows with the agent's key and its *card*, the Registry's signed record of its name and key; see `src/endpoint/identity.rs`. */
 const isIdentity = ([table, key]: Change): boolean =>
   table === "local" && key?.length === 1 && (key[0] === "agent" || key[0] === "own-card");
 
@@ -28,6 +28,7 @@ export class SqliteDatabase implements Database {
   /** At most six statements for each table. */
   readonly #statements = new Map<string, StatementSync>();
   readonly #run: RunSql = (statement, ...values) => this.#prepare(statement).all(...values);
+  /** The result of `#readFence` when the connection was opened. A write is refused once that result has changed. */
   #fence = "";
   #hasWritten = false;
 

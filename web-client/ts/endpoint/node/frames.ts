@@ -1,5 +1,6 @@
 /**
- * Sends values over a local socket, one line of JSON each. Node, Bun and Deno have no common format for structured clones.
+ * The processes that share a store send each other messages over a local socket, but Node, Bun and Deno have no common format for
+ * structured clones. So this sends each message as one line of JSON.
  *
  * JSON lacks `undefined`, bytes and errors. So these, and arrays, travel as an array whose first element names the type.
  */

@@ -39,7 +39,7 @@ export const files: FileHost = {
   defaultStore: async (identifier, _url, name) =>
     files.storeAt(path.join(stateFolder(), "agents", fileName(identifier), `${fileName(name)}.db`)),
   peers: (store) => new ProcessPeers(fileOf(store)),
-  // The file's permissions protect the seed. A wrapping key would have to lie beside it.
+  // The file's permissions protect the seed of the agent's key, so it is not encrypted. A wrapping key would have to lie beside it.
   vault: () => ({ wrap: async (seed) => seed, unwrap: async (seed) => seed, destroy: async () => undefined }),
   existing: async (name) => SqliteDatabase.existing(inFile(fileOf(name))),
 
@@ -49,7 +49,7 @@ export const files: FileHost = {
   },
 
   async recallIdentifier(url) {
-    // Expected: ENOENT, at the first opening.
+    // Expected: ENOENT, if no agent was opened at this address before.
     return (await fs.promises.readFile(addressFile(url), "utf8").catch(() => "")) || undefined;
   },
 

@@ -14,7 +14,7 @@ export interface Medium {
   disconnect(sqlite: DatabaseSync): void;
   /** Changes when the database is replaced or deleted. */
   identity(): unknown;
-  /** Called before a connection first writes. */
+  /** Takes other users' rights from the files. Called before a connection first writes. */
   protect(): void;
   /** Moves all commits into the main file. */
   consolidate(sqlite: DatabaseSync): void;

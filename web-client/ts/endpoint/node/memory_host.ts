@@ -1,6 +1,6 @@
 /**
- * The host for `store: ":memory:"`. It writes no file. A store lasts until `reset` or the end of the process, so an agent that
- * is opened again still has the key of its name.
+ * With `store: ":memory:"`, an agent must write no file. This is the `Host`, the provider of databases and locks, for that case. A store
+ * lasts until `reset` or the end of the process, so an agent that is opened again still has the key of its name.
  */
 import type { PlatformHost } from "../host/host.js";
 import { locked } from "../host/lock.js";
@@ -11,8 +11,10 @@ import { loadSqlite } from "./sqlite.js";
 
 const PREFIX = "memory:";
 
+/** The databases, by name. */
 const media = new Map<string, InMemory>();
 const peers = new Map<string, MemoryPeers>();
+/** The identifier of the deployment that last answered at each URL. */
 const identifiers = new Map<string, string>();
 
 function entry<T>(entries: Map<string, T>, name: string, create: () => T): T {

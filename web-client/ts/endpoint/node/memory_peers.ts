@@ -1,4 +1,7 @@
-/** Connects the endpoints of one thread that share a store in memory. */
+/**
+ * Several endpoints of one thread can open the same store in memory. As browser tabs do, they need a lock to choose the one that runs the
+ * agent, the *owner*, and channels to reach it. This provides both inside the thread.
+ */
 import { setImmediate } from "node:timers";
 import type { Channel, Peers } from "../host/host.js";
 import { abortable } from "../../rules/util/abort.js";

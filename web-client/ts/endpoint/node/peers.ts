@@ -1,5 +1,7 @@
 /**
- * Connects the processes that share a store. The owner listens on a local socket, and every other process connects to it.
+ * Several processes can open one store, but only the one with its lock, the *owner*, runs the agent. The others must reach it. So the owner
+ * listens on a local socket, and they connect to it. As in a browser, each user of the store is called a *tab*.
+ *
  * A closed socket tells each side that the other has gone, so nothing polls while an owner lives. Start at `own`.
  */
 import net from "node:net";
@@ -33,6 +35,7 @@ export class ProcessPeers implements Peers {
   readonly #channels = new Map<string | undefined, (message: unknown) => void>();
   /** The owner has a socket for each tab. Any other tab has one, to the owner. */
   readonly #sockets = new Map<net.Socket, string | undefined>();
+  /** This tab's id, from `enter`. */
   #tab: string | undefined;
   /** The last frame on the store's channel. The owner sends it to each new connection, which so learns the owner's state. */
   #greeting: Frame | undefined;

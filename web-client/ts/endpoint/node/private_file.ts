@@ -1,4 +1,7 @@
-/** Makes sure that a SQLite file can keep a key: no other user owns or reads it, and none of its parts is lost with a container. */
+/**
+ * A store's SQLite file contains the agent's private key, unencrypted. This makes sure that no other user of the machine owns or reads the
+ * file, and that none of its parts is lost with a container.
+ */
 import fs from "node:fs";
 import path from "node:path";
 import process from "node:process";

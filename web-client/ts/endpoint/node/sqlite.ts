@@ -1,4 +1,7 @@
-/** Opens SQLite files, and turns the errors of SQLite and of the file system into errors that say what to do. */
+/**
+ * An older Node has no `node:sqlite`, and the errors of SQLite and of the file system do not tell a user what to do. This opens SQLite
+ * files, and turns each such failure into an error with advice.
+ */
 import process from "node:process";
 import type { DatabaseSync } from "node:sqlite";
 import { ConclaveError } from "../../rules/errors.js";

@@ -1,4 +1,4 @@
-/** Lets long computations yield to the event loop. */
+/** A long computation would freeze the page, and hold up network and storage events. These functions let it yield to the event loop. */
 
 /** Yields so that the page can paint and handle input. Avoids timers, which hidden pages throttle. */
 export function yieldToPage(): Promise<void> {

@@ -1,6 +1,6 @@
 /**
- * A dishonest Registry could give out a false key for a name. So this tracks the keys that each name has shown, reports a change, and
- * computes the safety numbers that two people can compare.
+ * The Registry is the server that says which key owns a name, and a dishonest one could give out a false key. So this tracks the keys that
+ * each name has shown, reports a change, and computes the safety numbers that two people can compare.
  */
 import type { KeyChangeEvent } from "../../../rules/events.js";
 import type { AgentAddress } from "../../../rules/types.js";
@@ -9,7 +9,7 @@ const DOMAIN = "org.social-harness/edge/v2/safety-number";
 /** The digits for each of the two agents: almost 100 bits. */
 const DIGITS = 30;
 
-/** Only the members of stored conversations and pinned cards are added, so the store's limits also limit this table. */
+/** Only the keys of conversation members and of stored Registry answers are added, so the store's limits also limit this table. */
 export class KnownKeys {
   readonly #keys = new Map<string, readonly string[]>();
 

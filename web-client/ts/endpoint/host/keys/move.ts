@@ -17,7 +17,7 @@ const PASSPHRASE_LENGTH_MIN = 12;
 /** How long to wait for the store's lock. After a move, each tab takes the lock once and finds the mark. */
 const LOCK_WAIT_MS = 10_000;
 
-/** The table of local values; see `src/store/mod.rs`. */
+/** The table of the store's own named values; see `src/store/mod.rs`. */
 const LOCAL = "local";
 
 /**
@@ -27,7 +27,7 @@ const LOCAL = "local";
  * - `own-card`: exists once the agent is registered;
  * - `store`: the store's id, which moves with it;
  * - `moved`: the mark, which contains the deployment's address;
- * - `arrivals`: how often the agent has arrived. It tells a newer file from an older one.
+ * - `arrivals`: how often the agent has *arrived*, that is, was unpacked from a file. It tells a newer file from an older one.
  */
 const LOCAL_NAMES = ["agent", "own-card", "store", "moved", "arrivals"] as const;
 type Locals = Partial<Record<(typeof LOCAL_NAMES)[number], string>>;

@@ -1,4 +1,8 @@
-/** Encrypts the seed of an agent's key before it is stored. `docs/keys.md` explains what this protects against, and what not. */
+/**
+ * A dump of IndexedDB must not reveal the agent's private key. So this encrypts the key's *seed*, the secret bytes from which it is made,
+ * with a WebCrypto key that cannot be exported. A script of the same origin, or somebody with the browser's profile, can still get the
+ * seed; see `docs/keys.md`.
+ */
 import { ConclaveError } from "../../../rules/errors.js";
 import { fromBase64url, toBase64url } from "../../../rules/util/base64url.js";
 import type { Host } from "../host.js";

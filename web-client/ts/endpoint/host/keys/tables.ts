@@ -1,4 +1,7 @@
-/** A move copies a whole store, whose tables only the wasm module knows. This reads and writes databases without knowing their tables. */
+/**
+ * To move an agent to another device, its whole store is copied, but only the wasm module knows the store's tables. This reads and writes
+ * databases without knowing their tables.
+ */
 import type { Databases, Key } from "../host.js";
 import { rowAt, rowsAfter, rowsWithPrefix } from "../lookups.js";
 import { readRows, withDatabase } from "../rows.js";
