@@ -147,7 +147,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    * Handles a certified message, and returns the reply, if there is one. Messages come one at a time, as from `serve` of
    * `@conclave/client/app`.
    *
-   * A message gets at most one reply, which goes to all devices of its author's user. But it comes again if this method throws, or if the
+   * A message gets at most one reply, which goes to the message's conversation. But it comes again if this method throws, or if the
    * object is reset before the reply is stored. After three resets in this method it waits ten minutes, and then ever longer.
    *
    * A device's messages are dropped once the agent has learnt that it is retired or suspended, which takes up to a minute if the Registry answers.
