@@ -9,6 +9,7 @@ import {
   submitApproval,
   withdrawApproval,
 } from "../../target/approvals-package/dist/index.js";
+import { helloContent } from "../../target/approvals-package/dist/statements/rules/format.js";
 import { readContent } from "../../target/client-package/dist/node.js";
 import { leave, ORDER, parties, requestOn, shows } from "../support/approval_parties.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
@@ -197,4 +198,19 @@ test("`settled` waits for a decision that is still being signed", async (t) => {
   mayBeSigned.resolve();
   await Promise.all([approved, left]);
   assert.equal((await result).outcome, "approved");
+});
+
+test("a device that only decides neither looks up nor stores a stranger who writes to it", async (t) => {
+  const laptop = await device(t, "lena");
+  t.after(approvals(laptop, { from: ["agent:shop"] }).subscribe(() => undefined));
+  const lookUp = t.mock.method(laptop.userRegistry, "lookUp");
+  const stranger = await device(t, "mallory");
+  await stranger.send(laptop.address, helloContent(Date.now()));
+  await until("the hello is handled", async () => {
+    const isThere = (await laptop.conversations()).some(({ posts }) => posts > 0);
+    return isThere && (await laptop.inbox().next()).done;
+  });
+  await laptop.settled({ quietMs: 0 });
+  assert.equal(lookUp.mock.callCount(), 0);
+  assert.doesNotMatch(JSON.stringify(await laptop.values.list("users/")), /mallory/);
 });

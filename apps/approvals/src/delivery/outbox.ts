@@ -140,7 +140,7 @@ export class Outbox {
     const isRepeated = this.#welcomed.has(device, clock.monotonic());
     if (!isRepeated) this.#welcomed.add(device, clock.monotonic());
     const since = clock.now() - (isRepeated ? HELLO_PAUSE_MS : 0);
-    const user = await this.#directory.userOf(device);
+    const user = await this.#userToServe(device);
     if (user === undefined || (await this.#directory.findRetired(device)) !== undefined) return;
     await this.#heardFrom(user, device, since);
   }
@@ -183,10 +183,19 @@ export class Outbox {
   async #certifiedBy(device: AgentAddress): Promise<void> {
     const endpoint = this.#endpoint;
     this.#sender.heard(device);
-    const user = await this.#directory.userOf(device);
+    const user = await this.#userToServe(device);
     if (user !== undefined) await this.#heardFrom(user, device, endpoint.clock.now() - LIST_AGE_MS_MAX);
     // A device can also be written to by its own address.
     if ((await this.#store.someEntryIn(await boxOf(device))) !== undefined) await this.#post(device);
+  }
+
+  /**
+   * Looks a device's user up only while the outbox has an entry. A later entry makes its own lookup. On a page that only decides, a
+   * stranger's post would otherwise store her devices, and delay a sign-out.
+   */
+  async #userToServe(device: AgentAddress): Promise<UserAddress | undefined> {
+    const stored = await this.#directory.storedUserOf(device);
+    return stored !== undefined || (await this.#store.isEmpty()) ? stored : this.#directory.userOf(device);
   }
 
   async #heardFrom(user: UserAddress, device: AgentAddress, since: number): Promise<void> {

@@ -81,6 +81,10 @@ export class OutboxStore {
     return (await this.someEntryIn(box)) === undefined ? "nothing" : "entries";
   }
 
+  async isEmpty(): Promise<boolean> {
+    return (await this.entries.scan("").next()).value === undefined;
+  }
+
   /** One of a mailbox's entries, if it has any; with `kind`, one of that kind. */
   async someEntryIn(box: string, kind?: Kind): Promise<OutboxEntry | undefined> {
     return (await this.entries.scan(kind ? nameOf(box, kind, "") : `${box}/`).next()).value;
