@@ -23,6 +23,7 @@ import {
   linkedController,
   parseStatement,
   type PostReader,
+  type PostWriter,
 } from "@conclave/client/extension";
 import { decisionProblem } from "../statements/rules/outcome.js";
 import { idsOfPost, StatementReader } from "../statements/statement_reader.js";
@@ -45,6 +46,7 @@ const PROBLEM_TEXTS = {
 
 export interface AskerParts extends SendingParts {
   readonly reader: PostReader;
+  readonly writer: PostWriter;
 }
 
 export class Asker {
@@ -110,13 +112,15 @@ export class Asker {
    * @throws if the store fails, or the endpoint closes.
    */
   reconcile(key: string): Promise<PassResult> {
-    return this.#passes.run(key, async () => {
+    const pass = this.#passes.run(key, async () => {
       const result = await new Reconciler(this.#parts, this.#decisions).run(key, this.#closed.signal);
       if (result.obstacle !== undefined) this.#onFailure?.(result.obstacle);
       if (result.hasFailed) this.#failed.add(key);
       else this.#failed.delete(key);
       return result;
     });
+    // A pass may end in a post, such as the outcome.
+    return this.#parts.writer.track(pass);
   }
 
   /**

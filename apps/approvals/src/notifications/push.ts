@@ -14,6 +14,8 @@ import { scan, timeIn } from "../tables/table.js";
  * Like `handlePush` of `@conclave/client/service-worker`, and in its place. It also shows each open request for approval, and closes
  * that notification when the request ends. It hides the posts of an asker that a page has named in `formerly`.
  *
+ * It starts the package like `startApprovals`. So a device that also asks for approvals reads and acknowledges their decisions.
+ *
  * @throws the errors of that function.
  */
 export function handlePush(
