@@ -88,6 +88,7 @@ export class Outbox {
     const { state, conversationCache } = this.#endpoint;
     if (state.connection.isReadOnly) return;
     void this.#inBackground(this.#timer.run());
+    // Only a Durable Object has a cache. Its outbox always runs, so it has missed no event.
     this.#resume(conversationCache === undefined ? ENDED_BY.missed : ["pending"]);
     void this.#follow();
   }
@@ -124,7 +125,7 @@ export class Outbox {
     await this.#store.changeMailbox(mailbox, () => undefined);
   }
 
-  /** The agent itself pays for the waiting posts that a user has caused, so that neither they nor a budget name her. */
+  /** For a user's erasure: the agent itself pays for the waiting posts that she has caused, so that neither they nor a budget name her. */
   async takeOverPayments(user: UserAddress): Promise<void> {
     for await (const entry of this.#store.entries.scan("")) {
       if (!isPaidBy(entry, user)) continue;
@@ -191,7 +192,7 @@ export class Outbox {
 
   /**
    * Looks a device's user up only while the outbox has an entry. A later entry makes its own lookup. On a page that only decides, a
-   * stranger's post would otherwise store her devices, and delay a sign-out.
+   * stranger's post would otherwise store her devices, and `settled` and a sign-out would wait for that lookup.
    */
   async #userToServe(device: AgentAddress): Promise<UserAddress | undefined> {
     const stored = await this.#directory.storedUserOf(device);

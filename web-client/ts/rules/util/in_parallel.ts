@@ -7,6 +7,7 @@ export async function inParallel<T>(
   items: IterableIterator<T> | AsyncIterableIterator<T>,
   work: (item: T) => Promise<unknown>,
 ): Promise<void> {
+  // All workers share the one iterator, so each item goes to one of them.
   const worker = async (): Promise<void> => {
     for await (const item of items) await work(item);
   };
