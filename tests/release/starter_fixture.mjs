@@ -1,5 +1,5 @@
 // The starter's part of a release's fixture: an app under wrangler, with its agent's approvals, a device and a backup.
-// The fixture keeps the app's source too, because an upgrade replaces only the packages.
+// The fixture keeps the app's source too, because an upgrade changes only the packages and what their changelogs name.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";

@@ -24,6 +24,24 @@ function extract(fixture, { folder }) {
   });
 }
 
+/** What the approvals' changelog asks of an app from 0.4.0 or earlier. It changes nothing in a later one. */
+function importApprovalsFromTheirPackage(app) {
+  const edit = (file, change) => app.write(file, change(app.read(file)));
+  edit("worker/index.ts", (text) =>
+    text.replace(
+      'import { agentWithSecret, routeApprovals } from "@conclave/client/cloudflare";',
+      `import { routeApprovals } from "@conclave/approvals/cloudflare";
+      import { agentWithSecret } from "@conclave/client/cloudflare";`,
+    ),
+  );
+  edit("worker/shop.ts", (text) =>
+    text
+      .replace('{ ApprovalResult } from "@conclave/client/app"', '{ ApprovalResult } from "@conclave/approvals"')
+      .replace('{ AgentObject } from "@conclave/client/', '{ ApprovalAgent } from "@conclave/approvals/')
+      .replace("extends AgentObject", "extends ApprovalAgent"),
+  );
+}
+
 for (const fixture of fixtures) {
   const release = path.basename(fixture, ".tar.br");
 
@@ -94,6 +112,7 @@ for (const fixture of fixtures) {
       extract(fixture, user);
       user.folder = user.file("starter");
       expected = JSON.parse(user.read("expected.json"));
+      importApprovalsFromTheirPackage(user);
       await starter.start();
       device = await starter.device();
     });
