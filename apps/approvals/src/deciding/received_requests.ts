@@ -196,14 +196,21 @@ export class ReceivedRequests {
   untilSent(outer: AbortSignal | undefined): Promise<void> {
     this.postAll();
     return this.#endpoint.clock.withDeadline(SENDING_LIMIT, outer, async (signal) => {
-      for await (const entry of scan(this.#endpoint, RECEIVED_INDEX.byEnd)) {
-        // The index has the latest end first, so all further requests have ended too.
-        if (END_OF_TIME - timeIn(entry) < this.#endpoint.now()) return;
-        await abortable(this.#deciding.drained([entry.target]), signal);
-        while (statusOf((await this.table.find(entry.target)) as DeliveredRequest, this.circumstances()) === "sending")
+      for await (const name of this.openNames()) {
+        await abortable(this.#deciding.drained([name]), signal);
+        while (statusOf((await this.table.find(name)) as DeliveredRequest, this.circumstances()) === "sending")
           await this.#endpoint.clock.sleepOrThrow(SENDING_POLL_MS, signal);
       }
     });
+  }
+
+  /** Yields the name of each request whose end is still to come. This device may have decided some of them. */
+  async *openNames(): AsyncGenerator<string, undefined> {
+    for await (const entry of scan(this.#endpoint, RECEIVED_INDEX.byEnd)) {
+      // The index has the latest end first, so all further requests have ended too.
+      if (END_OF_TIME - timeIn(entry) < this.#endpoint.now()) return;
+      yield entry.target;
+    }
   }
 
   circumstances(): Circumstances {

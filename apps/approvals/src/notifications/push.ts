@@ -3,12 +3,11 @@
  * know that. This one stores the new requests and outcomes first, and tells it which requests are open.
  */
 import { type AgentAddress, type Endpoint, markHidden, type OpenOptions, readContent } from "@conclave/client";
-import { authorAndText, END_OF_TIME, handlePushWith, type OpenPosts } from "@conclave/client/extension";
+import { authorAndText, handlePushWith, type OpenPosts } from "@conclave/client/extension";
 import type { DescribePost, PushMessageEvent } from "@conclave/client/service-worker";
 import { RequestReceiver } from "../deciding/request_receiver.js";
-import { type DeliveredRequest, RECEIVED_INDEX } from "../deciding/rules/received.js";
+import type { DeliveredRequest } from "../deciding/rules/received.js";
 import { approvalPartsOf } from "../parts.js";
-import { scan, timeIn } from "../tables/table.js";
 
 /**
  * Like `handlePush` of `@conclave/client/service-worker`, and in its place. It also shows each open request for approval, and closes
@@ -41,10 +40,8 @@ export async function openRequests(endpoint: Endpoint, known: ReadonlySet<AgentA
   const trusted = new Set([...known].filter((agent) => !former.includes(agent)));
   await new RequestReceiver(parts, trusted).catchUp();
   const open = new Set<string>();
-  for await (const entry of scan(parts.endpoint, RECEIVED_INDEX.byEnd)) {
-    // The index has the latest end first, so all further requests have ended too.
-    if (END_OF_TIME - timeIn(entry) < endpoint.now()) break;
-    const { delivered, own, endings } = (await parts.receivedRequests.table.find(entry.target)) as DeliveredRequest;
+  for await (const name of parts.receivedRequests.openNames()) {
+    const { delivered, own, endings } = (await parts.receivedRequests.table.find(name)) as DeliveredRequest;
     if (own === undefined && endings.length === 0 && delivered.post !== undefined) open.add(delivered.post);
   }
   return { trusted, open };
