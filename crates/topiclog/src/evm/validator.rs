@@ -1,5 +1,9 @@
 //! The EVM program that a node runs to check a signature by ERC-6492. Start at `LISTING`.
 //!
+//! We cannot use a published validator. None tells an invalid signature (API-271) from a node that allows too little
+//! gas (API-231), and each one reverts on a valid signature or accepts an invalid one.
+//! `docs/decisions/0007-identity-admission.md` lists the cases.
+//!
 //! The program is the creation code of a contract that is never created: `eth_call` without a recipient runs it and
 //! returns its output. The arguments are appended to the code: the account (left-padded to 32 bytes), the hash (32
 //! bytes), and the signature (the rest). So the program finds them in the same place whether it runs as creation code
