@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { APPROVAL_LIMITS } from "../../target/approvals-package/dist/delivery/rules/limits.js";
-import { LIMITS } from "../../target/client-package/dist/rules/limits.js";
+import { APPROVAL_LIMITS } from "../../apps/approvals/src/delivery/rules/limits.ts";
+import { LIMITS } from "../../web-client/ts/rules/limits.ts";
 import { SMALL_LIMITS } from "../support/year/limits.mjs";
 import { MISTAKES, sourceWith } from "../support/year/mistakes.mjs";
 import { liveYears, QUICK_YEARS } from "../support/year/run.mjs";

@@ -1,11 +1,11 @@
-// The wire types, built at run time from the descriptor set that `cargo xtask build` writes.
+// The wire types, built at run time from the descriptor set that `cargo xtask proto` writes.
 
 /** @import { Decoded, Fields } from "./messages.js" */
 import fs from "node:fs";
 import { create, createFileRegistry, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { FileDescriptorSetSchema } from "@bufbuild/protobuf/wkt";
 
-const descriptors = new URL("../../target/descriptors.binpb", import.meta.url);
+const descriptors = new URL("../../proto/src/generated/descriptors.binpb", import.meta.url);
 const registry = createFileRegistry(fromBinary(FileDescriptorSetSchema, fs.readFileSync(descriptors)));
 
 /**

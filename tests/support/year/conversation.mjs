@@ -4,9 +4,9 @@
 // A post can be read as soon as it is published (decision 0060). Posts are certified one at a time, and every member must sign and store
 // each. So a member that is away, or does not read, stops the conversation, and the others' posts pile up.
 
-import { readContent } from "../../../target/client-package/dist/rules/content/read.js";
-import { ConclaveError } from "../../../target/client-package/dist/rules/errors.js";
-import { kindOf } from "../../../target/client-package/dist/app/users/rules/judgement.js";
+import { readContent } from "../../../web-client/ts/rules/content/read.ts";
+import { ConclaveError } from "../../../web-client/ts/rules/errors.ts";
+import { kindOf } from "../../../web-client/ts/app/users/rules/judgement.ts";
 import { digestOf } from "./identity.mjs";
 import { SECOND } from "./scheduler.mjs";
 

@@ -1,7 +1,7 @@
 // @ts-nocheck
 // One browser of a user. While it is open, its page shows the shop's requests, and the conversations that she looks at.
 
-import { approvals } from "../../../target/approvals-package/dist/index.js";
+import { approvals } from "../../../apps/approvals/src/index.ts";
 import { Engine } from "./engine.mjs";
 import { identityOf } from "./identity.mjs";
 import { Page } from "./page.mjs";

@@ -2,14 +2,9 @@
 // Stands in for one agent's store and engine. It outlives the agent's processes, and works while one of them runs.
 // `OPERATIONS` has the calls of `owner/local_endpoint.ts` that `app/` makes.
 
-import { LiveState } from "../../../target/client-package/dist/endpoint/owner/live_state.js";
-import {
-  ANY,
-  listValues,
-  readValue,
-  writeValue,
-} from "../../../target/client-package/dist/endpoint/owner/value_rows.js";
-import { ConclaveError } from "../../../target/client-package/dist/rules/errors.js";
+import { LiveState } from "../../../web-client/ts/endpoint/owner/live_state.ts";
+import { ANY, listValues, readValue, writeValue } from "../../../web-client/ts/endpoint/owner/value_rows.ts";
+import { ConclaveError } from "../../../web-client/ts/rules/errors.ts";
 import { Contacts } from "./contacts.mjs";
 import { Topic } from "./conversation.mjs";
 import { MemoryDatabase } from "./database.mjs";

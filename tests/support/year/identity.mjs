@@ -2,7 +2,7 @@
 // Cards that pass the real checks, with signatures that cost nothing. Nobody forges one in the simulated year.
 
 import { hash } from "node:crypto";
-import { canonicalJson } from "../../../target/client-package/dist/rules/content/canonical.js";
+import { canonicalJson } from "../../../web-client/ts/rules/content/canonical.ts";
 
 const BASE32 = "abcdefghijklmnopqrstuvwxyz234567";
 

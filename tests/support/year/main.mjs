@@ -10,6 +10,7 @@
 // It is a program of its own, because it replaces Web Crypto and may change the modules that it loads.
 
 import { parseArgs } from "node:util";
+import "../sources.mjs";
 import { MISTAKES, plant } from "./mistakes.mjs";
 
 const options = { explain: { type: "boolean" }, mistake: { type: "string" } };

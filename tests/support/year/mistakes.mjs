@@ -3,15 +3,9 @@
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { registerHooks, stripTypeScriptTypes } from "node:module";
+import { registerHooks } from "node:module";
 
-// The built modules are minified, so a mistake is planted in the source, which is loaded in place of its module.
 const ROOT = new URL("../../../", import.meta.url);
-const builtOf = (file) =>
-  file
-    .replace("web-client/ts/", "target/client-package/dist/")
-    .replace("apps/approvals/src/", "target/approvals-package/dist/")
-    .replace(/ts$/, "js");
 
 /**
  * `foundBy` is the checker that must fail, and the others do not look. The search begins at `seed`, which has found the mistake before.
@@ -319,8 +313,8 @@ export function sourceWith(name) {
 
 /** Call it before the module is loaded. */
 export function plant(name) {
-  const source = stripTypeScriptTypes(sourceWith(name));
-  const url = new URL(builtOf(MISTAKES[name].file), ROOT);
+  const source = sourceWith(name);
+  const url = new URL(MISTAKES[name].file, ROOT);
   registerHooks({
     load: (loaded, context, next) => ({ ...next(loaded, context), ...(loaded === url.href && { source }) }),
   });

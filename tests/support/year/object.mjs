@@ -1,16 +1,16 @@
 // @ts-nocheck
 // Stands in for one instance of `ApprovalAgent`, which needs Cloudflare's runtime. It hosts the real extension as `AgentObject` does, and never sleeps.
 
-import { ObjectApprovals } from "../../../target/approvals-package/dist/object/object_approvals.js";
-import { eraseUser } from "../../../target/client-package/dist/app/cloudflare/erasure.js";
-import { StoredLineage } from "../../../target/client-package/dist/app/cloudflare/lineage.js";
-import { ReplyBudget } from "../../../target/client-package/dist/app/cloudflare/reply_budget.js";
-import { Upkeep } from "../../../target/client-package/dist/app/cloudflare/upkeep.js";
-import { partsOf } from "../../../target/client-package/dist/app/parts.js";
-import { Server } from "../../../target/client-package/dist/app/serve/server.js";
-import { firstTime } from "../../../target/approvals-package/dist/tables/table.js";
-import { ObjectDatabase } from "../../../target/client-package/dist/endpoint/durable_object/database.js";
-import { INDEX } from "../../../target/approvals-package/dist/asking/rules/asked.js";
+import { ObjectApprovals } from "../../../apps/approvals/src/object/object_approvals.ts";
+import { eraseUser } from "../../../web-client/ts/app/cloudflare/erasure.ts";
+import { StoredLineage } from "../../../web-client/ts/app/cloudflare/lineage.ts";
+import { ReplyBudget } from "../../../web-client/ts/app/cloudflare/reply_budget.ts";
+import { Upkeep } from "../../../web-client/ts/app/cloudflare/upkeep.ts";
+import { partsOf } from "../../../web-client/ts/app/parts.ts";
+import { Server } from "../../../web-client/ts/app/serve/server.ts";
+import { firstTime } from "../../../apps/approvals/src/tables/table.ts";
+import { ObjectDatabase } from "../../../web-client/ts/endpoint/durable_object/database.ts";
+import { INDEX } from "../../../apps/approvals/src/asking/rules/asked.ts";
 import { SECOND } from "./scheduler.mjs";
 import { SMALL_LIMITS } from "./limits.mjs";
 

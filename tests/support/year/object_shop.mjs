@@ -1,9 +1,9 @@
 // @ts-nocheck
 // The shop in an `AgentObject`: it has one process, a receipt store, and successors. Its `ReceiptModel` says what that store must have.
 
-import { submitApproval } from "../../../target/approvals-package/dist/index.js";
-import { historyOf } from "../../../target/approvals-package/dist/http/history.js";
-import { ReceiptStore } from "../../../target/approvals-package/dist/receipt_store/receipt_store.js";
+import { submitApproval } from "../../../apps/approvals/src/index.ts";
+import { historyOf } from "../../../apps/approvals/src/http/history.ts";
+import { ReceiptStore } from "../../../apps/approvals/src/receipt_store/receipt_store.ts";
 import { SimulatedObject } from "./object.mjs";
 import { MemoryObjectStorage } from "./object_storage.mjs";
 import { ReceiptModel } from "./receipt_model.mjs";

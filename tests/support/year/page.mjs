@@ -2,7 +2,7 @@
 // The conversations on one page: a list, and the views that its user has opened. It uses only the public API, and records what
 // `talk_checkers.mjs` reads. A view stays subscribed and is never loaded again, so an update that it misses stays missing.
 
-import * as app from "../../../target/client-package/dist/app.js";
+import * as app from "../../../web-client/ts/app.ts";
 import { FIRST_POST_MS } from "./engine.mjs";
 import { MINUTE } from "./scheduler.mjs";
 

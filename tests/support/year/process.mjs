@@ -1,11 +1,11 @@
 // @ts-nocheck
 // One process or tab of an agent: a real `Endpoint`, for which this class is the `EndpointClient`.
 
-import { Clock, Endpoint } from "../../../target/client-package/dist/endpoint/index.js";
-import { BEGIN } from "../../../target/client-package/dist/endpoint/owner/live_state.js";
-import { ConclaveError } from "../../../target/client-package/dist/rules/errors.js";
-import { Log } from "../../../target/client-package/dist/rules/log/log.js";
-import { abortable } from "../../../target/client-package/dist/rules/util/abort.js";
+import { Clock, Endpoint } from "../../../web-client/ts/endpoint/index.ts";
+import { BEGIN } from "../../../web-client/ts/endpoint/owner/live_state.ts";
+import { ConclaveError } from "../../../web-client/ts/rules/errors.ts";
+import { Log } from "../../../web-client/ts/rules/log/log.ts";
+import { abortable } from "../../../web-client/ts/rules/util/abort.ts";
 import { OPERATIONS } from "./engine.mjs";
 
 /** These wait for the disk. */

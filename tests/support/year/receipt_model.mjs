@@ -1,7 +1,7 @@
 // @ts-nocheck
 // What one receipt store must have, for the checkers. A lost object takes its model with it, and a backup has a copy. Start at `changes`.
 
-import { ReceiptStore } from "../../../target/approvals-package/dist/receipt_store/receipt_store.js";
+import { ReceiptStore } from "../../../apps/approvals/src/receipt_store/receipt_store.ts";
 
 const hasReceipt = (row) => row !== undefined && !["open", "lost"].includes(row.stage);
 

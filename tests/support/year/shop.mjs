@@ -2,9 +2,9 @@
 // The app of the simulated year: an agent that asks for approvals, writes to users and answers messages, in one or two processes.
 // It uses the public API, except to pass small limits. The record of its requests comes from its store, so that the checkers need no call.
 
-import { requestApproval, submitApproval, withdrawApproval } from "../../../target/approvals-package/dist/index.js";
-import { buildApprovalParts } from "../../../target/approvals-package/dist/parts.js";
-import * as app from "../../../target/client-package/dist/app.js";
+import { requestApproval, submitApproval, withdrawApproval } from "../../../apps/approvals/src/index.ts";
+import { buildApprovalParts } from "../../../apps/approvals/src/parts.ts";
+import * as app from "../../../web-client/ts/app.ts";
 import { Engine } from "./engine.mjs";
 import { identityOf } from "./identity.mjs";
 import { nameOf, Page } from "./page.mjs";

@@ -4,8 +4,8 @@
 // They compare snapshots with the stand-in engine, and make no call. So they cannot mend a view that has missed an update.
 
 import { isDeepStrictEqual } from "node:util";
-import { reportMessages } from "../../../target/client-package/dist/app/evidence/messages.js";
-import { entryOf, readDescriptor } from "../../../target/client-package/dist/rules/evidence/certified.js";
+import { reportMessages } from "../../../web-client/ts/app/evidence/messages.ts";
+import { entryOf, readDescriptor } from "../../../web-client/ts/rules/evidence/certified.ts";
 import { isOverdue, SOON } from "./checkers.mjs";
 import { nameOf } from "./page.mjs";
 import { MINUTE } from "./scheduler.mjs";

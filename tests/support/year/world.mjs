@@ -1,7 +1,7 @@
 // @ts-nocheck
 // Everything in one simulated year: the shop, its users' devices, the deployment, and the record that the checkers read.
 
-import { readContent } from "../../../target/client-package/dist/rules/content/read.js";
+import { readContent } from "../../../web-client/ts/rules/content/read.ts";
 import { QUIET_MS, SOON } from "./checkers.mjs";
 import { Device } from "./device.mjs";
 import { seedCrypto } from "./identity.mjs";

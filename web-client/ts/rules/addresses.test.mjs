@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { userIdOf } from "../../../target/client-package/dist/rules/addresses.js";
+import { userIdOf } from "./addresses.ts";
 
 test("a user's address has an id of 1 to 256 bytes of well-formed text", () => {
   for (const id of [" ", "\0", "é".repeat(128), "😀"]) assert.equal(userIdOf(`user:${id}`), id);

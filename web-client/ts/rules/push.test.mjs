@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { subscriptionStep } from "../../../target/client-package/dist/rules/push.js";
+import { subscriptionStep } from "./push.ts";
 
 const USUAL = { stored: "own", current: "own", isGone: false, isRetired: false, isServed: true };
 

@@ -10,7 +10,6 @@
 mod agent;
 mod approvals;
 mod client;
-mod descriptors;
 pub(crate) mod gateway;
 mod glue;
 mod npm_package;

@@ -1,6 +1,6 @@
 //! Builds the parts in dependency order. The site includes the client, and its API reference if that was built.
 
-use super::{Options, agent, approvals, client, descriptors, reference, site, store_suite, wasm, worker};
+use super::{Options, agent, approvals, client, reference, site, store_suite, wasm, worker};
 use crate::{cli::Part, lock, progress, threads::side_by_side, tools::Tools, workspace::Workspace};
 
 /// Two builds at once would write the same files.
@@ -27,7 +27,6 @@ pub(crate) fn parts(
         build_client_parts(workspace, tools, parts, options)
     });
     worker.and(others)?;
-    descriptors::copy(workspace)?;
     progress::step("built");
     Ok(())
 }

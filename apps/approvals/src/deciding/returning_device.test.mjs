@@ -2,12 +2,12 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Greeter } from "../../../../target/approvals-package/dist/deciding/greeter.js";
-import { PostStack } from "../../../../target/approvals-package/dist/deciding/post_stack.js";
-import { CatchUpState, PATIENCE_MS } from "../../../../target/approvals-package/dist/deciding/rules/catch_up_state.js";
-import { needsHello } from "../../../../target/approvals-package/dist/deciding/rules/hello.js";
-import { LIMITS } from "../../../../target/client-package/dist/rules/limits.js";
-import { DAY_MS } from "../../../../target/client-package/dist/rules/util/time.js";
+import { Greeter } from "./greeter.ts";
+import { PostStack } from "./post_stack.ts";
+import { CatchUpState, PATIENCE_MS } from "./rules/catch_up_state.ts";
+import { needsHello } from "./rules/hello.ts";
+import { LIMITS } from "../../../../web-client/ts/rules/limits.ts";
+import { DAY_MS } from "../../../../web-client/ts/rules/util/time.ts";
 
 const ONLINE = { state: "online", since: 2 };
 

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Callbacks } from "../../../../target/approvals-package/dist/http/callbacks.js";
+import { Callbacks } from "./callbacks.ts";
 import { MemoryObjectStorage } from "../../../../tests/support/year/object_storage.mjs";
 
 const TARGET = { url: "https://shop.example/callback", secret: `whsec_${Buffer.alloc(32).toString("base64")}` };

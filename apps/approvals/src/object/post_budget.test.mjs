@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PostBudget } from "../../../../target/approvals-package/dist/object/post_budget.js";
-import { ReplyBudget } from "../../../../target/client-package/dist/app/cloudflare/reply_budget.js";
-import { REPLY_BYTES } from "../../../../target/client-package/dist/app/cloudflare/rules/reply_budget.js";
+import { PostBudget } from "./post_budget.ts";
+import { ReplyBudget } from "../../../../web-client/ts/app/cloudflare/reply_budget.ts";
+import { REPLY_BYTES } from "../../../../web-client/ts/app/cloudflare/rules/reply_budget.ts";
 
 test("a budget that is used up still pays for outcomes, but not without end", (t) => {
   t.mock.timers.enable({ apis: ["Date"], now: 0 });

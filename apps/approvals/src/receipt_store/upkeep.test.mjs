@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { StoredLineage } from "../../../../target/client-package/dist/app/cloudflare/lineage.js";
-import { Upkeep } from "../../../../target/client-package/dist/app/cloudflare/upkeep.js";
+import { StoredLineage } from "../../../../web-client/ts/app/cloudflare/lineage.ts";
+import { Upkeep } from "../../../../web-client/ts/app/cloudflare/upkeep.ts";
 import { MemoryObjectStorage } from "../../../../tests/support/year/object_storage.mjs";
 
 const DAY_MS = 86_400_000;

@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { helloContent } from "../../../../target/approvals-package/dist/statements/rules/format.js";
-import { StatementReader } from "../../../../target/approvals-package/dist/statements/statement_reader.js";
-import { PostReader } from "../../../../target/client-package/dist/app/posts/reader.js";
-import { ConclaveError } from "../../../../target/client-package/dist/rules/errors.js";
-import { Log } from "../../../../target/client-package/dist/rules/log/log.js";
+import { helloContent } from "./rules/format.ts";
+import { StatementReader } from "./statement_reader.ts";
+import { PostReader } from "../../../../web-client/ts/app/posts/reader.ts";
+import { ConclaveError } from "../../../../web-client/ts/rules/errors.ts";
+import { Log } from "../../../../web-client/ts/rules/log/log.ts";
 
 const hello = (hash) => ({ address: "agent:ann", author: "agent:ann", hash, content: helloContent(0) });
 const readerOf = (endpoint, take) =>

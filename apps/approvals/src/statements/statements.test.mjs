@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkAuthored } from "../../../../target/approvals-package/dist/statements/statements.js";
+import { checkAuthored } from "./statements.ts";
 import { ask, registry, shop } from "../../../../tests/support/receipts.mjs";
 
 test("a card under an unknown key causes a lookup only if it names the post's author", async () => {

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CrashLoopGuard } from "../../../../target/client-package/dist/app/cloudflare/crash_loop_guard.js";
-import { Schedule } from "../../../../target/client-package/dist/app/cloudflare/schedule.js";
+import { CrashLoopGuard } from "./crash_loop_guard.ts";
+import { Schedule } from "./schedule.ts";
 
 const DAY_SECONDS = 86_400;
 

@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTask } from "node:timers/promises";
-import { LookupCache } from "../../../../target/client-package/dist/app/conversations/lookup_cache.js";
-import { Clock } from "../../../../target/client-package/dist/endpoint/time/clock.js";
-import { Log } from "../../../../target/client-package/dist/rules/log/log.js";
+import { LookupCache } from "./lookup_cache.ts";
+import { Clock } from "../../endpoint/time/clock.ts";
+import { Log } from "../../rules/log/log.ts";
 
 const endpointWith = (connection) => ({ log: new Log({}), clock: new Clock(), state: { connection } });
 

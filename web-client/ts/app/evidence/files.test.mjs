@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { createCipheriv, createHash, randomBytes } from "node:crypto";
 import { test } from "node:test";
-import { filesFinding, filesIn, matchFiles } from "../../../../target/client-package/dist/app/evidence/files.js";
-import { reportMessages } from "../../../../target/client-package/dist/app/evidence/messages.js";
-import { contentText, readContent, readFiles, safeFileName } from "../../../../target/client-package/dist/index.js";
+import { filesFinding, filesIn, matchFiles } from "./files.ts";
+import { reportMessages } from "./messages.ts";
+import { contentText, readContent, readFiles, safeFileName } from "../../index.ts";
 
 const sha256 = (bytes) => createHash("sha256").update(bytes).digest("hex");
 

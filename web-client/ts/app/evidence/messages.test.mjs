@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { reportMessages } from "../../../../target/client-package/dist/app/evidence/messages.js";
-import { contentText } from "../../../../target/client-package/dist/index.js";
+import { reportMessages } from "./messages.ts";
+import { contentText } from "../../index.ts";
 
 const NOW = Date.parse("2026-10-21T12:00:00Z");
 const hash = (number) => `pit_${String(number).padStart(43, "0")}`;

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { devicesFinding } from "../../../../target/client-package/dist/app/evidence/devices.js";
-import { lookalikes, namesText } from "../../../../target/client-package/dist/app/evidence/names.js";
+import { devicesFinding } from "./devices.ts";
+import { lookalikes, namesText } from "./names.ts";
 
 // The values of `crates/crypto/src/user.rs`.
 const DANA = {

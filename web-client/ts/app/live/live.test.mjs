@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { inOrder, rowsOf } from "../../../../target/client-package/dist/app/conversations/rules/rows.js";
-import { keepUnchanged } from "../../../../target/client-package/dist/app/live/live.js";
+import { inOrder, rowsOf } from "../conversations/rules/rows.ts";
+import { keepUnchanged } from "./live.ts";
 
 const OWN = "agent:own";
 const BOB = "agent:bob";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
-import { Tray } from "../../../../target/client-package/dist/app/notifications/tray.js";
+import { Tray } from "./tray.ts";
 
 const HOME = "https://app.example/chat/";
 

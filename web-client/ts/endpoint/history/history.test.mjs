@@ -3,15 +3,11 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { describe, test } from "node:test";
-import { fileURLToPath } from "node:url";
+import { exportHistory, History, Snapshots } from "./history.ts";
+import { ConclaveError } from "../../rules/errors.ts";
 
-const root = fileURLToPath(new URL("../../../../", import.meta.url));
-const { exportHistory, History, Snapshots } = await import(
-  `${root}target/client-package/dist/endpoint/history/history.js`
-);
-const { ConclaveError } = await import(`${root}target/client-package/dist/rules/errors.js`);
-
-const file = fs.readFileSync(`${root}crates/conversation/tests/export/history.jsonl`, "utf8");
+const EXPORT = new URL("../../../../crates/conversation/tests/export/history.jsonl", import.meta.url);
+const file = fs.readFileSync(EXPORT, "utf8");
 const [descriptor, ...items] = file.trimEnd().split("\n");
 /** Returns the position after the first `at` items of the file. */
 const place = (at) => {

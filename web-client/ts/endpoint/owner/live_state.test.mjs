@@ -2,13 +2,10 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { fileURLToPath } from "node:url";
-
-const dist = fileURLToPath(new URL("../../../../target/client-package/dist/", import.meta.url));
-const { BEGIN, LiveState } = await import(`${dist}endpoint/owner/live_state.js`);
-const { Events } = await import(`${dist}endpoint/events.js`);
-const { StorageUse } = await import(`${dist}endpoint/owner/storage_use.js`);
-const { ConclaveError } = await import(`${dist}rules/errors.js`);
+import { BEGIN, LiveState } from "./live_state.ts";
+import { Events } from "../events.ts";
+import { StorageUse } from "./storage_use.ts";
+import { ConclaveError } from "../../rules/errors.ts";
 
 const ADDRESS = "agent:bob";
 const online = { kind: "connection", state: "online", since: 1, detail: null, nextAttemptAt: null };

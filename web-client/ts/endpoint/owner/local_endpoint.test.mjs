@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EventHub } from "../../../../target/client-package/dist/endpoint/owner/event_hub.js";
-import { LocalEndpoint } from "../../../../target/client-package/dist/endpoint/owner/local_endpoint.js";
-import { ConclaveError } from "../../../../target/client-package/dist/rules/errors.js";
+import { EventHub } from "./event_hub.ts";
+import { LocalEndpoint } from "./local_endpoint.ts";
+import { ConclaveError } from "../../rules/errors.ts";
 
 test("a call that finds the store closed names the failure that has ended the endpoint, if there is one", async () => {
   const transact = () => Promise.reject(new ConclaveError("closed", "the store is closed"));

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { deploymentClock } from "../../../../target/client-package/dist/endpoint/posts/clock.js";
-import { Log } from "../../../../target/client-package/dist/rules/log/log.js";
+import { deploymentClock } from "./clock.ts";
+import { Log } from "../../rules/log/log.ts";
 
 test("a post's time follows the deployment's clock once the endpoint is online", async () => {
   let watcher;

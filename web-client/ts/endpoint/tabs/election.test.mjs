@@ -2,10 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
-
-const dist = fileURLToPath(new URL("../../../../target/client-package/dist/", import.meta.url));
-const { Election } = await import(`${dist}endpoint/tabs/election.js`);
+import { Election } from "./election.ts";
 
 const agent = { name: "ann" };
 const HELLO = { kind: "hello", tab: "other" };

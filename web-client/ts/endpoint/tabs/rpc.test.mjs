@@ -3,21 +3,18 @@
 import assert from "node:assert/strict";
 import { getEventListeners } from "node:events";
 import { describe, test } from "node:test";
-import { fileURLToPath } from "node:url";
-
-const dist = fileURLToPath(new URL("../../../../target/client-package/dist/", import.meta.url));
-const { parse, withVersion, IN_FLIGHT_MAX, PROTOCOL } = await import(`${dist}endpoint/tabs/protocol.js`);
-const { RpcClient, DISCONNECTED } = await import(`${dist}endpoint/tabs/rpc_client.js`);
-const { RpcServer } = await import(`${dist}endpoint/tabs/rpc_server.js`);
-const { OPERATIONS } = await import(`${dist}endpoint/owner/local_endpoint.js`);
-const { VALUE_MIGRATIONS } = await import(`${dist}rules/value_migrations.js`);
-const { OWNER_ENDED } = await import(`${dist}endpoint/owner/messages.js`);
-const { Messages } = await import(`${dist}endpoint/posts/messages.js`);
-const { Log } = await import(`${dist}rules/log/log.js`);
-const { Broadcast } = await import(`${dist}rules/util/broadcast.js`);
-const { TabSubscription } = await import(`${dist}endpoint/tabs/subscription.js`);
-const { fromCore } = await import(`${dist}endpoint/module/core_errors.js`);
-const { ConclaveError } = await import(`${dist}rules/errors.js`);
+import { parse, withVersion, IN_FLIGHT_MAX, PROTOCOL } from "./protocol.ts";
+import { RpcClient, DISCONNECTED } from "./rpc_client.ts";
+import { RpcServer } from "./rpc_server.ts";
+import { OPERATIONS } from "../owner/local_endpoint.ts";
+import { VALUE_MIGRATIONS } from "../../rules/value_migrations.ts";
+import { OWNER_ENDED } from "../owner/messages.ts";
+import { Messages } from "../posts/messages.ts";
+import { Log } from "../../rules/log/log.ts";
+import { Broadcast } from "../../rules/util/broadcast.ts";
+import { TabSubscription } from "./subscription.ts";
+import { fromCore } from "../module/core_errors.ts";
+import { ConclaveError } from "../../rules/errors.ts";
 
 /** A fake endpoint. Each call waits in `asked` until the test settles it. */
 class Scripted {

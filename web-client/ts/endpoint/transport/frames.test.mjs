@@ -5,13 +5,8 @@ import { readFileSync } from "node:fs";
 import { describe, test } from "node:test";
 import { chooseSeed, seededRandom } from "../../../../tests/support/random.mjs";
 import { frame } from "../../../../tests/support/raw.mjs";
-
-const {
-  FrameReader,
-  frame: framed,
-  MESSAGE_BYTES_MAX,
-} = await import("../../../../target/client-package/dist/endpoint/transport/frames.js");
-const { CODES, endOf, endOfHead } = await import("../../../../target/client-package/dist/endpoint/transport/status.js");
+import { FrameReader, frame as framed, MESSAGE_BYTES_MAX } from "./frames.ts";
+import { CODES, endOf, endOfHead } from "./status.ts";
 
 const text = (value) => Buffer.from(value);
 

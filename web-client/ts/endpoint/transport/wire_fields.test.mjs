@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { encode } from "../../../../target/client-package/dist/endpoint/transport/wire.js";
+import { encode } from "./wire.ts";
 
 test("a field of a backend request is refused if it would be sent as another value", () => {
   for (const [kind, right, wrong] of [

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { readContent, withContext } from "../../../../target/client-package/dist/index.js";
+import { readContent, withContext } from "../../index.ts";
 
 const NOW = Date.parse("2026-10-21T12:00:00Z");
 const hash = (number) => `pit_${String(number).padStart(43, "0")}`;

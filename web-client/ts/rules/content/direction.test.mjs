@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import bidiFactory from "bidi-js";
-import * as ours from "../../../../target/client-package/dist/rules/content/bidi.js";
-import { disguisesIn } from "../../../../target/client-package/dist/rules/content/disguised_text.js";
-import { markHidden } from "../../../../target/client-package/dist/rules/content/hidden.js";
+import * as ours from "./bidi.ts";
+import { disguisesIn } from "./disguised_text.ts";
+import { markHidden } from "./hidden.ts";
 import { ATTACKS, HONEST, randomTexts } from "../../../../tests/support/directed_texts.mjs";
 
 const bidi = bidiFactory();

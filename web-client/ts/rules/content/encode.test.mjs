@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import vm from "node:vm";
 import { reactive } from "@vue/reactivity";
-import { encodeContent } from "../../../../target/client-package/dist/rules/content/encode.js";
+import { encodeContent } from "./encode.ts";
 
 const data = (value) => [{ type: "data", value }];
 const refuses = (content, message) =>

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { markedJson, markHidden } from "../../../../target/client-package/dist/index.js";
+import { markedJson, markHidden } from "../../index.ts";
 
 test("every kind of invisible character is marked, also inside emoji and beside joiners", () => {
   const invisible = [

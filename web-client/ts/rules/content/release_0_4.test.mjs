@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { kindOf } from "../../../../target/client-package/dist/app/users/rules/judgement.js";
-import { readContent } from "../../../../target/client-package/dist/rules/content/read.js";
-import { contentText, shownParts } from "../../../../target/client-package/dist/rules/content/text.js";
+import { kindOf } from "../../app/users/rules/judgement.ts";
+import { readContent } from "./read.ts";
+import { contentText, shownParts } from "./text.ts";
 
 const HASH = "A".repeat(43);
 const part = (conclave, fields) => ({ type: "data", value: { conclave, ...fields } });

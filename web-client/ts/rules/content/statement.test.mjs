@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { invalidField, parseStatement } from "../../../../target/client-package/dist/rules/content/statement.js";
+import { invalidField, parseStatement } from "./statement.ts";
 import { ann, ask, decide, NAMED_QUOTE } from "../../../../tests/support/receipts.mjs";
 
 test("a payload's first invalid field is named", () => {

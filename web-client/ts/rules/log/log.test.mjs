@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { createLog } from "../../../../target/client-package/dist/endpoint/log.js";
-import { ConclaveError } from "../../../../target/client-package/dist/rules/errors.js";
-import { logEvent } from "../../../../target/client-package/dist/rules/log/events.js";
-import { errorFields, formatLine } from "../../../../target/client-package/dist/rules/log/line.js";
-import { remoteLogger } from "../../../../target/client-package/dist/rules/log/logger.js";
+import { createLog } from "../../endpoint/log.ts";
+import { ConclaveError } from "../errors.ts";
+import { logEvent } from "./events.ts";
+import { errorFields, formatLine } from "./line.ts";
+import { remoteLogger } from "./logger.ts";
 import { RecordingLogger } from "../../../../tests/support/log.mjs";
 
 function recorded() {

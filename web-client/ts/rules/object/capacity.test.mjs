@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fillingUp, reportDueAt } from "../../../../target/client-package/dist/rules/object/capacity.js";
+import { fillingUp, reportDueAt } from "./capacity.ts";
 
 const DAY_MS = 86_400_000;
 

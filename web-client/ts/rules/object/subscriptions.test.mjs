@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isLive, isReportDue, newestFirst } from "../../../../target/client-package/dist/rules/object/subscriptions.js";
+import { isLive, isReportDue, newestFirst } from "./subscriptions.ts";
 
 const DAY_MS = 86_400_000;
 

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { IN_ANY_CASE, unreadUpTo } from "../../../../target/client-package/dist/rules/object/sweep.js";
+import { IN_ANY_CASE, unreadUpTo } from "./sweep.ts";
 
 test("a sweep compares ids, and after a restart of the Router times", () => {
   const newest = { sequenceId: 9_007_199_254_740_993n, storedMs: 500 };

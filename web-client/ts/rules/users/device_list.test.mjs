@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { devicesOf, withAccepted, withAnswer } from "../../../../target/client-package/dist/rules/users/device_list.js";
+import { devicesOf, withAccepted, withAnswer } from "./device_list.ts";
 
 const listed = (name, state = "active") => ({ agent: `agent:${name}`, state, registeredAt: name.charCodeAt(0) });
 /** Takes answers in order, one each millisecond. */

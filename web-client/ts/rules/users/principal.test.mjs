@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isDevice, isDeviceOf, principalOf } from "../../../../target/client-package/dist/rules/users/principal.js";
+import { isDevice, isDeviceOf, principalOf } from "./principal.ts";
 
 // The values of `crates/crypto/src/user.rs`.
 const DANA = {

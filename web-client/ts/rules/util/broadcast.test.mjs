@@ -1,7 +1,7 @@
 // Tests what a slow reader of `Broadcast`, and so of `Endpoint.events`, gets.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Broadcast } from "../../../../target/client-package/dist/rules/util/broadcast.js";
+import { Broadcast } from "./broadcast.ts";
 
 const numbers = (from, to) => Array.from({ length: to - from }, (_, at) => from + at);
 

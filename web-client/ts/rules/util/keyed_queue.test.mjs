@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { KeyedQueue } from "../../../../target/client-package/dist/rules/util/keyed_queue.js";
+import { KeyedQueue } from "./keyed_queue.ts";
 
 test("all who join a job while it runs share one more run", async () => {
   const queues = new KeyedQueue();

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RestartLimit } from "../../../../target/client-package/dist/rules/util/restart_limit.js";
+import { RestartLimit } from "./restart_limit.ts";
 
 test("restarts end after five failures, however slow the starts are, and begin again after a stable minute", () => {
   const limit = new RestartLimit();

@@ -11,8 +11,8 @@ import {
   withEnding,
   withoutApproval,
   withPass,
-} from "../../../../../target/approvals-package/dist/asking/rules/asked.js";
-import { Planner, withdrawal } from "../../../../../target/approvals-package/dist/asking/rules/planner.js";
+} from "./asked.ts";
+import { Planner, withdrawal } from "./planner.ts";
 import { decisionOn, endingOf, requestTo } from "../../../../../tests/support/statements.mjs";
 
 const ANN = "user:ann";

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { EditDraft } from "../../../../../target/approvals-package/dist/card/rules/edit_draft.js";
-import { disguisesIn } from "../../../../../target/client-package/dist/rules/content/disguised_text.js";
+import { EditDraft } from "./edit_draft.ts";
+import { disguisesIn } from "../../../../../web-client/ts/rules/content/disguised_text.ts";
 
 test("a draft has exactly the typed value, or none", () => {
   for (const [signed, schema, text, state, value] of [

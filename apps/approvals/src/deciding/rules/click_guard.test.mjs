@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ClickGuard, STEADY_MS } from "../../../../../target/approvals-package/dist/deciding/rules/click_guard.js";
+import { ClickGuard, STEADY_MS } from "./click_guard.ts";
 
 test("a button waits again when anything above it comes, goes or changes its size", () => {
   const guard = new ClickGuard();

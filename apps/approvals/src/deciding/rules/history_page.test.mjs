@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseHistoryPage } from "../../../../../target/approvals-package/dist/deciding/rules/history_page.js";
+import { parseHistoryPage } from "./history_page.ts";
 
 test("an answer that is no page of a history is an error, which says whether to try again", () => {
   const page = (entries, next) => JSON.stringify({ entries, next });

@@ -12,8 +12,8 @@ import {
   withOwnPost,
   withReceipt,
   withRequest,
-} from "../../../../../target/approvals-package/dist/deciding/rules/received.js";
-import { parseReceipt, verifyReceipt } from "../../../../../target/approvals-package/dist/statements/rules/receipt.js";
+} from "./received.ts";
+import { parseReceipt, verifyReceipt } from "../../statements/rules/receipt.ts";
 import { ann, ask, canonical, decide, end, registry } from "../../../../../tests/support/receipts.mjs";
 import { decisionOn, endingOf, requestTo, SHOP } from "../../../../../tests/support/statements.mjs";
 

@@ -2,12 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import {
-  newEntry,
-  withDevices,
-  withoutDevice,
-  withPost,
-} from "../../../../../target/approvals-package/dist/delivery/rules/entry.js";
+import { newEntry, withDevices, withoutDevice, withPost } from "./entry.ts";
 import {
   chooseDevices,
   emptied,
@@ -16,8 +11,8 @@ import {
   obstacleOf,
   withAttempt,
   withLookup,
-} from "../../../../../target/approvals-package/dist/delivery/rules/mailbox.js";
-import { obstacleTo } from "../../../../../target/approvals-package/dist/delivery/rules/window.js";
+} from "./mailbox.ts";
+import { obstacleTo } from "./window.ts";
 
 const BEN = "user:ben";
 const KIM = "user:kim";

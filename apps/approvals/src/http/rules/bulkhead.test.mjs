@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Bulkhead } from "../../../../../target/approvals-package/dist/http/rules/bulkhead.js";
+import { Bulkhead } from "./bulkhead.ts";
 
 test("a bulkhead refuses what does not fit, and gets back what a failed call held", async () => {
   const bulkhead = new Bulkhead(3, "full");

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseAsking, parseForm } from "../../../../../target/approvals-package/dist/http/rules/body.js";
-import { parseCall, resourceOf } from "../../../../../target/approvals-package/dist/http/rules/call.js";
+import { parseAsking, parseForm } from "./body.ts";
+import { parseCall, resourceOf } from "./call.ts";
 
 const JSON_TYPE = { "content-type": "application/json" };
 const FORM_TYPE = { "content-type": "multipart/form-data; boundary=x" };

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { originProblem } from "../../../../../target/approvals-package/dist/http/rules/origins.js";
+import { originProblem } from "./origins.ts";
 
 test("only the Worker's own pages and the listed ones may read a history", () => {
   const listed = "*, self, HTTPS://App.example:443, https://*.shop.example, localhost";

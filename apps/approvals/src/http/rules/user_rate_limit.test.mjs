@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { UserRateLimit, USERS_MAX } from "../../../../../target/approvals-package/dist/http/rules/user_rate_limit.js";
+import { UserRateLimit, USERS_MAX } from "./user_rate_limit.ts";
 
 test("a user's rate limit ends after a minute, holds up nobody else, and remembers a bounded number of users", () => {
   const limit = new UserRateLimit(2);

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { NO_REFUSALS, planRefusal } from "../../../../../target/approvals-package/dist/object/rules/refusals.js";
+import { NO_REFUSALS, planRefusal } from "./refusals.ts";
 
 const DAY_MS = 86_400_000;
 

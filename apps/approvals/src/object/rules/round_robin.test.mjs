@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { RoundRobin } from "../../../../../target/approvals-package/dist/object/rules/round_robin.js";
+import { RoundRobin } from "./round_robin.ts";
 
 test("a party with many results delays another's result by one", () => {
   const roundRobin = new RoundRobin();

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { provesLoss, restoring } from "../../../../../target/approvals-package/dist/receipt_store/rules/stage.js";
+import { provesLoss, restoring } from "./stage.ts";
 
 test("a restore replaces only a former agent's open request", () => {
   const entry = (outcome, isOwn = false) => ({ outcome, isOwn });

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AjvJsonSchemaValidator } from "@modelcontextprotocol/server/validators/ajv";
-import { compile } from "../../../../../target/approvals-package/dist/statements/rules/edit_schema.js";
+import { compile } from "./edit_schema.ts";
 
 test("schemas accept the same values as in Ajv", () => {
   const simple = [

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { approvalContent, helloContent } from "../../../../../target/approvals-package/dist/statements/rules/format.js";
-import { readContent } from "../../../../../target/client-package/dist/rules/content/read.js";
-import { contentText } from "../../../../../target/client-package/dist/rules/content/text.js";
+import { approvalContent, helloContent } from "./format.ts";
+import { readContent } from "../../../../../web-client/ts/rules/content/read.ts";
+import { contentText } from "../../../../../web-client/ts/rules/content/text.ts";
 
 const AT = "2026-10-21T12:00:00.000Z";
 const CONTEXT = { at: Date.parse(AT), after: null };

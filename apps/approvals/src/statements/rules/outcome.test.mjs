@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { decisionProblem, outcomeOf } from "../../../../../target/approvals-package/dist/statements/rules/outcome.js";
+import { decisionProblem, outcomeOf } from "./outcome.ts";
 import {
   ann,
   ask,

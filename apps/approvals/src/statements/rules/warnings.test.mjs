@@ -2,11 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import {
-  requestDisguises,
-  requestWarning,
-} from "../../../../../target/approvals-package/dist/statements/rules/warnings.js";
-import { markHidden } from "../../../../../target/client-package/dist/rules/content/hidden.js";
+import { requestDisguises, requestWarning } from "./warnings.ts";
+import { markHidden } from "../../../../../web-client/ts/rules/content/hidden.ts";
 import { ask, EDITABLE, NAMED_QUOTE } from "../../../../../tests/support/receipts.mjs";
 
 const warningsOf = (fields) => requestDisguises(ask(fields).payload).map(requestWarning).join(" ");

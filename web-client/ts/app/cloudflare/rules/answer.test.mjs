@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { failure } from "../../../../../target/client-package/dist/app/cloudflare/rules/answer.js";
-import { ConclaveError } from "../../../../../target/client-package/dist/rules/errors.js";
+import { failure } from "./answer.ts";
+import { ConclaveError } from "../../../rules/errors.ts";
 
 test("a refusal of the agent's own credential is not blamed on the caller, and a closed agent is worth another call", () => {
   assert.equal(failure(new ConclaveError("unauthenticated", "")).status, 500);

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LimitReports } from "../../../../../target/client-package/dist/app/cloudflare/rules/limits.js";
+import { LimitReports } from "./limits.ts";
 
 test("each limit is reported once, its end and a short wait are not, and strangers cannot crowd out the agent's own", () => {
   const reports = new LimitReports();

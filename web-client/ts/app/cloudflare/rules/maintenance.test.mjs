@@ -2,13 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import {
-  afterSlice,
-  beforeSlice,
-  NEVER_MAINTAINED,
-  nextSlice,
-  maintenanceDueAt,
-} from "../../../../../target/client-package/dist/app/cloudflare/rules/maintenance.js";
+import { afterSlice, beforeSlice, NEVER_MAINTAINED, nextSlice, maintenanceDueAt } from "./maintenance.ts";
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;

@@ -2,11 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import {
-  charged,
-  REPLY_BYTES,
-  usedUpBudget,
-} from "../../../../../target/client-package/dist/app/cloudflare/rules/reply_budget.js";
+import { charged, REPLY_BYTES, usedUpBudget } from "./reply_budget.ts";
 
 const DAY_MS = 86_400_000;
 

@@ -2,13 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import {
-  deletionDueAt,
-  NO_LINEAGE,
-  parseFormerly,
-  storeFor,
-  withOpened,
-} from "../../../../../target/client-package/dist/app/cloudflare/rules/succession.js";
+import { deletionDueAt, NO_LINEAGE, parseFormerly, storeFor, withOpened } from "./succession.ts";
 
 const DAY_MS = 86_400_000;
 

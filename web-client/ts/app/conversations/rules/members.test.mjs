@@ -2,17 +2,10 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import {
-  addressesOf,
-  membersOf,
-  parseAddress,
-} from "../../../../../target/client-package/dist/app/conversations/rules/address.js";
-import { waitOf } from "../../../../../target/client-package/dist/app/conversations/rules/awaited.js";
-import {
-  checkMembership,
-  endingOf,
-} from "../../../../../target/client-package/dist/app/conversations/rules/membership.js";
-import { withContext } from "../../../../../target/client-package/dist/rules/content/context.js";
+import { addressesOf, membersOf, parseAddress } from "./address.ts";
+import { waitOf } from "./awaited.ts";
+import { checkMembership, endingOf } from "./membership.ts";
+import { withContext } from "../../../rules/content/context.ts";
 
 const OWN = "agent:own";
 const formsOf = (address) => addressesOf(parseAddress(address, OWN), OWN);

@@ -2,22 +2,12 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import {
-  hasOnlySignals,
-  lastOf,
-  latestAfter,
-  sortingTime,
-} from "../../../../../target/client-package/dist/app/conversations/rules/list.js";
-import {
-  afterOf,
-  inOrder,
-  parseKey,
-  rowsOf,
-} from "../../../../../target/client-package/dist/app/conversations/rules/rows.js";
-import { marksFor, unreadOf } from "../../../../../target/client-package/dist/app/conversations/rules/unread.js";
-import { moved } from "../../../../../target/client-package/dist/app/conversations/rules/window.js";
-import { reportMessages } from "../../../../../target/client-package/dist/app/evidence/messages.js";
-import { withContext } from "../../../../../target/client-package/dist/rules/content/context.js";
+import { hasOnlySignals, lastOf, latestAfter, sortingTime } from "./list.ts";
+import { afterOf, inOrder, parseKey, rowsOf } from "./rows.ts";
+import { marksFor, unreadOf } from "./unread.ts";
+import { moved } from "./window.ts";
+import { reportMessages } from "../../evidence/messages.ts";
+import { withContext } from "../../../rules/content/context.ts";
 
 const OWN = "agent:own";
 const BOB = "agent:bob";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FairScheduler } from "../../../../../target/client-package/dist/app/serve/rules/fair_scheduler.js";
+import { FairScheduler } from "./fair_scheduler.ts";
 
 /** A message is named by its sender and a number, such as `ann 1`, and perhaps its conversation: `ann 1 team`. `ann:a` is a device. */
 class Driver {

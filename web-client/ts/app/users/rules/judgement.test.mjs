@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { judge } from "../../../../../target/client-package/dist/app/users/rules/judgement.js";
+import { judge } from "./judgement.ts";
 
 const AUTHOR = "agent:laptop";
 const DANA = "user:dana";

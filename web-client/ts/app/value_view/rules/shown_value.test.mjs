@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { shownText, shownValue } from "../../../../../target/client-package/dist/app/value_view/rules/shown_value.js";
+import { shownText, shownValue } from "./shown_value.ts";
 
 const kindsOf = (value) =>
   shownValue(value)

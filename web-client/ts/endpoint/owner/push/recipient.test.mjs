@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Recipient, RENEW_MS } from "../../../../../target/client-package/dist/endpoint/owner/push/recipient.js";
-import { CallFailure, localEnd } from "../../../../../target/client-package/dist/endpoint/transport/status.js";
+import { Recipient, RENEW_MS } from "./recipient.ts";
+import { CallFailure, localEnd } from "../../transport/status.ts";
 import { seededRandom } from "../../../../../tests/support/random.mjs";
 
 const EPOCH_MS = 30 * 86_400_000;
