@@ -229,6 +229,8 @@ function open(caller, name, options) {
   };
 }
 
+const GOOGLE = "Google's grpc-web";
+
 describe("through one port", () => {
   let deployment;
   const closing = [];
@@ -242,7 +244,7 @@ describe("through one port", () => {
       new ConnectCaller("connect-es", createGrpcWebTransport({ baseUrl: url, httpVersion: "1.1" })),
     "connect-es, gRPC-Web over HTTP/2": (url) =>
       new ConnectCaller("connect-es", createGrpcWebTransport({ baseUrl: url, httpVersion: "2" })),
-    "Google's grpc-web": (url) => new GoogleCaller(url),
+    [GOOGLE]: (url) => new GoogleCaller(url),
   };
 
   /** Starts a caller in a child process, which is stopped after the tests. */
@@ -285,9 +287,11 @@ describe("through one port", () => {
         assert.deepEqual(seen, STATIC);
       });
 
+      // Google's library has no API for a bidirectional stream.
+      if (name === GOOGLE) return;
+
       // API-250, API-252, API-253, API-254, API-256, API-259, API-281, API-285
-      test("a bidirectional stream is what every other client sees that has them", async (context) => {
-        if (!caller().isBidirectional) return context.skip("it has none");
+      test("a bidirectional stream is what every other client sees that has them", async () => {
         const seen = [];
         await bidirectionalStreams(caller(), (line) => seen.push(line));
         assert.deepEqual(seen, BIDIRECTIONAL);

@@ -16,7 +16,6 @@ import { until } from "../until.mjs";
  * A client library.
  * @typedef {object} Caller
  * @property {string} name
- * @property {boolean} isBidirectional
  * @property {(path: string, options: Options, listener: Listener) => Handle} begin
  */
 

@@ -8,8 +8,6 @@ import { fromBinary, toBinary } from "@bufbuild/protobuf";
 import * as wire from "../wire.mjs";
 
 export class ConnectCaller {
-  isBidirectional = true;
-
   /** @param {string} name @param {Transport} transport */
   constructor(name, transport) {
     this.name = name;

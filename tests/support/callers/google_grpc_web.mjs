@@ -15,7 +15,6 @@ const UNARY = "unary";
 
 export class GoogleCaller {
   name = "Google's grpc-web";
-  isBidirectional = false;
   #client = new grpcWeb.GrpcWebClientBase({ format: "text" });
   #origin;
 

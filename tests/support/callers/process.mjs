@@ -13,7 +13,6 @@ const encode = (bytes) => Buffer.from(bytes).toString("base64");
 const decode = (text) => new Uint8Array(Buffer.from(text, "base64"));
 
 export class ProcessCaller {
-  isBidirectional = true;
   #process;
   /** @type {Map<number, Listener>} */
   #listeners = new Map();
