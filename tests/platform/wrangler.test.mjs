@@ -1,5 +1,5 @@
 // Smoke tests of `wrangler dev` and of a dry-run deployment, from the repository's root. Both run the build
-// command of wrangler.toml. It would replace quick builds, so this file needs release builds.
+// command of wrangler.toml. A deployment would replace quick builds, so this file needs release builds.
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
