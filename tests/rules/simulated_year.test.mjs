@@ -20,7 +20,7 @@ test("the year shrinks every limit of an endpoint and of its approvals", () => {
     assert.ok(SMALL_LIMITS[name] < limit, name);
 });
 
-// Only the nightly run searches for them, so without this test a commit could remove one unnoticed.
+// Only the layer `agents` searches for them, so this tells sooner that a change has removed one.
 test("every planted mistake still fits the source", () => {
   for (const name of Object.keys(MISTAKES)) assert.doesNotThrow(() => sourceWith(name));
 });

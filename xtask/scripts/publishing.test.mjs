@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { parse } from "smol-toml";
 import { scratchFolder } from "../../apps/cli/shared/files.mjs";
 import { addRepository, addRepositoryToPython, repositoryIn } from "../../apps/cli/tools/repository.mjs";
-import { allFiles, readFile, ROOT } from "./checkout.mjs";
+import { allFiles, readFile } from "./checkout.mjs";
 
 /** @param {string} file @param {string} text */
 function write(file, text) {
@@ -17,17 +17,9 @@ function write(file, text) {
   fs.writeFileSync(file, text, { mode: 0o755 });
 }
 
-// The runner's dots do not show a skipped test, so `.ci/run` reports this one.
-const skip = spawnSync("actionlint", ["-version"]).error !== undefined && "actionlint is not on the PATH";
-
-test("actionlint accepts the workflows", { skip }, () => {
-  const { status, stdout } = spawnSync("actionlint", allFiles(".github/workflows"), { cwd: ROOT, encoding: "utf8" });
-  assert.equal(status, 0, stdout);
-});
-
 test("the workflows pin every action by its commit, and every image by its digest", () => {
   const workflows = allFiles(".github/workflows").map(readFile).join("");
-  const used = workflows.match(/(?<=\b(uses|image|container): )[^.\s]\S+/g) ?? assert.fail("nothing is used");
+  const used = workflows.match(/(?<=\b(uses|image|container): )[^.&*\s]\S+/g) ?? assert.fail("nothing is used");
   for (const name of used) assert.match(name, /@([\da-f]{40}|sha256:[\da-f]{64})$/);
 });
 

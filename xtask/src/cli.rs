@@ -7,7 +7,7 @@ use clap::{Args, Parser, Subcommand, ValueEnum};
 use crate::{
     audit, bench,
     build::{self, gateway},
-    children, dev, docs, doctor, fuzz, release, sim, test,
+    children, dev, docs, doctor, fuzz, lint, release, sim, test,
     tools::Tools,
     workspace::Workspace,
 };
@@ -23,6 +23,7 @@ use crate::{
         cargo xtask dev                  serve the worker, the client and the site on http://127.0.0.1:8787\n  \
         cargo xtask test                 run the unit tests and the main paths\n  \
         cargo xtask test --all           run every test, on release builds\n  \
+        cargo xtask lint                 check formatting, types, lints and documents\n  \
         cargo xtask bench publish        measure the cost of a publish\n  \
         cargo xtask sim backend          simulate the backend with injected faults (also: sim conversation)\n  \
         cargo xtask fuzz                 search for inputs that break a decoder\n  \
@@ -43,6 +44,8 @@ pub(crate) enum Command {
     Dev(DevArguments),
     /// Run the quick tests, all tests, or one layer.
     Test(TestArguments),
+    /// Check formatting, types, lints, the API report and the documents.
+    Lint,
     /// Build the worker, the client package and the site.
     Build(BuildArguments),
     /// Generate the documentation of sizes and error codes, and the API reference.
@@ -119,12 +122,12 @@ pub(crate) struct DevArguments {
     pub(crate) direct: bool,
 }
 
-/// A layer of tests.
+/// A layer of tests. `.github/workflows/ci.yml` names each.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd, ValueEnum)]
 pub(crate) enum Layer {
-    /// Formatting, types, lints, and the tests of every crate.
+    /// The tests of every crate, and a sample of the mutants.
     Unit,
-    /// The TypeScript that needs no network and no store: the unit tests beside its sources, and tests/rules.
+    /// `npm test`: the tests beside the TypeScript sources, and tests/rules. They need no build.
     Rules,
     /// The built worker in workerd, state on disk: tests/platform.
     Platform,
@@ -159,12 +162,12 @@ pub(crate) struct TestArguments {
     /// Run all tests of these layers, and no others.
     #[arg(value_enum)]
     pub(crate) layers: Vec<Layer>,
-    /// Run every test, on release builds, with lints. CONCLAVE_TEST_SCALE=5 adds more seeds and a sample of the mutants.
+    /// Run every test, on release builds. CONCLAVE_TEST_SCALE=5 runs five times the seeds.
     #[arg(long)]
     pub(crate) all: bool,
-    /// Run what CI runs for each commit: as --all, but without the files that are left to the nightly run. It names them at the end.
-    #[arg(long, conflicts_with_all = ["all", "layers", "filter"])]
-    pub(crate) commit: bool,
+    /// Build what the tests need, and run none.
+    #[arg(long)]
+    pub(crate) no_run: bool,
     /// Run only the tests whose name contains this text.
     #[arg(long, value_name = "TEXT")]
     pub(crate) filter: Option<String>,
@@ -339,10 +342,11 @@ pub(crate) fn run(command: Command) -> anyhow::Result<ExitCode> {
             }
             true
         }
-        Command::Test(arguments) if arguments.all || arguments.commit => {
+        Command::Test(arguments) if arguments.all => {
             test::run(&workspace.without_incremental_cache(), &arguments)?
         }
         Command::Test(arguments) => test::run(&workspace, &arguments)?,
+        Command::Lint => lint::run(&workspace).map(|()| true)?,
         Command::Docs => docs::run(&workspace).map(|()| true)?,
         Command::Proto => {
             let arguments = ["run", "--quiet", "--package", "conclave-proto-generate"];

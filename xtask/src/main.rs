@@ -13,6 +13,7 @@ mod docs;
 mod doctor;
 mod folders;
 mod fuzz;
+mod lint;
 mod lock;
 mod progress;
 mod release;

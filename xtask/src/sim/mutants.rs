@@ -15,7 +15,7 @@ use crate::{children, progress, workspace::Workspace};
 
 /// Has one folder of patches for each simulation.
 const FOLDER: &str = "tests/sim/mutants";
-/// How many mutants of each simulation a scaled `cargo xtask test --all` runs.
+/// How many mutants of each simulation `cargo xtask test --all` runs.
 const SAMPLE: usize = 2;
 
 /// The exit code of the simulation when a seed fails.
@@ -91,13 +91,6 @@ pub(super) fn run(workspace: &Workspace, names: &[String]) -> anyhow::Result<boo
     }
     let is_named = |mutant: &&Mutant| names.is_empty() || names.iter().any(|name| mutant.matches(name));
     find_each(workspace, &all, all.iter().filter(is_named).collect())
-}
-
-/// Runs no mutant. Returns true if all patches apply, and fails otherwise.
-pub(crate) fn check_patches(workspace: &Workspace) -> anyhow::Result<bool> {
-    let count = load(workspace)?.len();
-    progress::step(format_args!("{count} patches apply; none was run"));
-    Ok(true)
 }
 
 /// Runs the first few mutants of each simulation, and returns whether they were found. Fails if any patch does not apply.

@@ -34,9 +34,12 @@ impl Counts {
         })
     }
 
-    /// Reads one line of the end of a TAP report: `# pass 3`.
-    pub(crate) fn of_tap_line(line: &str) -> Option<Self> {
-        let (word, number) = line.strip_prefix("# ")?.split_once(' ')?;
+    /// Reads one line of the end of Node's report: `# pass 3` in TAP, or `ℹ pass 3`.
+    pub(crate) fn of_node_line(line: &str) -> Option<Self> {
+        let (word, number) = line
+            .strip_prefix(['#', 'ℹ'])?
+            .strip_prefix(' ')?
+            .split_once(' ')?;
         let number = number.trim().parse().ok()?;
         let mut counts = Self::default();
         match word {
@@ -132,7 +135,7 @@ mod tests {
     #[test]
     fn tap_lines_add_up() {
         let report = "ok 1 - a\n1..4\n# tests 4\n# suites 0\n# pass 2\n# fail 1\n# cancelled 1\n# skipped 0\n# todo 0\n# duration_ms 12.5";
-        let counts: Counts = report.lines().filter_map(Counts::of_tap_line).sum();
+        let counts: Counts = report.lines().filter_map(Counts::of_node_line).sum();
         assert_eq!(
             counts,
             Counts {

@@ -1,18 +1,17 @@
 //! `cargo xtask test`: builds what the chosen tests need, runs them, and prints a summary. Start at `run`.
 //!
 //! - [`plan`]: which tests a command line chooses; [`scale`]: how often they repeat their work;
-//! - [`checks`]: formatting, types, requirements and lints;
-//! - [`native`]: the tests of the crates;
-//! - [`needs`]: the builds and tools of the tests that run in Node; [`node`] runs their files;
+//! - [`native`]: the tests of the crates; [`rules`]: those of the TypeScript sources;
+//! - [`needs`]: the builds and tools of the other layers; [`node`] runs their files;
 //! - [`summary`]: collects each step's [`outcome`] and time.
 
-mod checks;
 mod counts;
 mod native;
 mod needs;
 mod node;
 mod outcome;
 mod plan;
+mod rules;
 mod scale;
 mod summary;
 
@@ -26,36 +25,60 @@ use crate::{
     cli::{Layer, TestArguments},
     sim::mutants,
     threads::side_by_side,
+    tools::Tools,
     workspace::Workspace,
 };
 
 /// Runs every chosen test, even after a failure, and returns whether all passed.
-/// Fails before any test if the scale is invalid, or a test folder cannot be read.
+/// Fails before any test if the scale is invalid, or the test files cannot be listed.
 pub(crate) fn run(workspace: &Workspace, arguments: &TestArguments) -> anyhow::Result<bool> {
     let plan = Plan::new(arguments);
+    if arguments.no_run {
+        return build_only(workspace, &plan).map(|()| true);
+    }
     let scale = Scale::from_environment()?;
     let mut files = plan.files(workspace)?;
     let summary = Summary::default();
     // Downloads, linking and `wasm-opt` leave cores idle, so the native crates are compiled and tested meanwhile.
     let ((), ready) = side_by_side(
-        || test_crates(workspace, &plan, scale, &summary),
-        || build_and_check(workspace, &plan, &files, &summary),
+        || test_crates(workspace, &plan, &summary),
+        || {
+            let ready = test_rules_and_build(workspace, &plan, &files, &summary);
+            // This side ends first, and a mutant keeps only one core busy.
+            if plan.has_mutants() {
+                summary.test("a sample of the mutants", || {
+                    Ok(mutants::run_sample(workspace)?.into())
+                });
+            }
+            ready
+        },
     );
     if let Some(ready) = ready {
         files.retain(|file| ready.serves(file));
         node::run(workspace, &ready, &files, plan.filter(), scale, &summary);
     }
-    print!("{}", summary.text(plan.left_out().as_deref()));
+    print!("{}", summary.text(plan.left_out()));
     Ok(summary.is_success())
 }
 
+/// Makes the builds that [`run`] would make for `plan`.
+fn build_only(workspace: &Workspace, plan: &Plan) -> anyhow::Result<()> {
+    let (crates, parts) = side_by_side(
+        || plan.has(Layer::Unit).then(|| native::compile(workspace, plan)),
+        || needs::build_only(workspace, plan),
+    );
+    crates.transpose().and(parts)
+}
+
 /// The steps that need only Rust.
-fn test_crates(workspace: &Workspace, plan: &Plan, scale: Scale, summary: &Summary) {
+fn test_crates(workspace: &Workspace, plan: &Plan, summary: &Summary) {
     if !plan.has(Layer::Unit) {
         return;
     }
     if summary
-        .prepare("compiling the tests of the crates", || native::compile(workspace))
+        .prepare("compiling the tests of the crates", || {
+            native::compile(workspace, plan)
+        })
         .is_some()
     {
         summary.test("tests of the crates", || native::run(workspace, plan));
@@ -65,37 +88,32 @@ fn test_crates(workspace: &Workspace, plan: &Plan, scale: Scale, summary: &Summa
             native::run_examples(workspace, plan)
         });
     }
-    if plan.has_thorough_checks() {
-        summary.test("lints", || checks::lints(workspace));
-        // A mutant needs a build of its own, which is too slow for every commit (decision 0044).
-        let check = if scale.is_usual() {
-            mutants::check_patches
-        } else {
-            mutants::run_sample
-        };
-        summary.test("the mutants", || Ok(check(workspace)?.into()));
-    }
 }
 
-/// The steps that need Node. Returns nothing if the tools or the builds failed.
-fn build_and_check(
+/// The steps that need Node. Returns nothing if no layer needs a build, or if the tools or the builds failed.
+fn test_rules_and_build(
     workspace: &Workspace,
     plan: &Plan,
     files: &[TestFile],
     summary: &Summary,
 ) -> Option<Ready> {
-    let ready = needs::prepare(workspace, plan, files, summary)?;
-    if plan.has_quick_checks() {
-        let tools = ready.tools();
-        summary.test("formatting", || checks::formatting(workspace, tools));
-        summary.test("types", || checks::types(tools));
-        summary.test("lints of TypeScript", || {
-            Ok(checks::npm_script(workspace, tools, "lint"))
-        });
-        summary.test("the API report", || {
-            Ok(checks::npm_script(workspace, tools, "api:check"))
-        });
-        summary.test("requirements", || Ok(checks::requirements(tools)));
+    if files.is_empty() && !plan.has(Layer::Rules) {
+        return None;
     }
-    Some(ready)
+    let tools = summary.prepare("installing npm packages", || {
+        if files.is_empty() || !plan.has_thorough_tests() {
+            Tools::ready(workspace)
+        } else {
+            Tools::ready_for_all_tests(workspace)
+        }
+    })?;
+    let test_rules = || {
+        if plan.has(Layer::Rules) {
+            summary.test("npm test", || rules::run(workspace, &tools, plan.filter()));
+        }
+    };
+    side_by_side(test_rules, || {
+        needs::prepare(workspace, &tools, plan, files, summary)
+    })
+    .1
 }

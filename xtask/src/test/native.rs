@@ -20,13 +20,34 @@ const THOROUGH: &str = "thorough::";
 /// Names the file that the only ignored test needs (`crates/conversation/tests/values/public_records.rs`).
 const PUBLIC_RECORDS: &str = "CONCLAVE_PUBLIC_RECORDS";
 
-/// Every command names the whole workspace, so that cargo picks the same features and compiles nothing twice.
-const TARGETS: [&str; 2] = ["--workspace", "--tests"];
+/// The quick run does not compile the tests of these packages, because each brings many crates that no other test needs.
+const NOT_QUICK: [&str; 6] = [
+    // OpenMLS.
+    "conclave-mls-oracle",
+    // A protobuf compiler.
+    "conclave-proto-generate",
+    // tonic.
+    "conclave-tonic-caller",
+    // TLS and certificates.
+    "conclave-gateway",
+    // The bindings to JavaScript, for this machine as well as for wasm32.
+    "conclave-edge",
+    "conclave-web-client",
+];
+
+/// All commands of a run name the same packages, so that cargo picks the same features and compiles nothing twice.
+fn select_targets(cargo: &mut Command, plan: &Plan) {
+    cargo.args(["--workspace", "--tests"]);
+    if !plan.has_thorough_tests() {
+        cargo.args(NOT_QUICK.map(|package| format!("--exclude={package}")));
+    }
+}
 
 /// Compiles the test programs. Fails if the compiler reports errors.
-pub(super) fn compile(workspace: &Workspace) -> anyhow::Result<()> {
+pub(super) fn compile(workspace: &Workspace, plan: &Plan) -> anyhow::Result<()> {
     let mut cargo = test_program::cargo(workspace);
-    cargo.args(["test", "--quiet", "--no-run"]).args(TARGETS);
+    cargo.args(["test", "--quiet", "--no-run"]);
+    select_targets(&mut cargo, plan);
     children::run("compiling the tests of the crates", &mut cargo)
 }
 
@@ -38,7 +59,8 @@ pub(super) fn run(workspace: &Workspace, plan: &Plan) -> anyhow::Result<Outcome>
     } else {
         cargo.args(["test", "--quiet"]);
     }
-    cargo.args(TARGETS).args(["--no-fail-fast", "--"]);
+    select_targets(&mut cargo, plan);
+    cargo.args(["--no-fail-fast", "--"]);
     if std::env::var_os(PUBLIC_RECORDS).is_some() {
         cargo.arg("--include-ignored");
     }

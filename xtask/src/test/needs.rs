@@ -89,7 +89,8 @@ impl Need {
     }
 
     /// Builds or installs it.
-    fn meet(self, workspace: &Workspace, tools: &Tools, options: Options) -> anyhow::Result<()> {
+    fn meet(self, workspace: &Workspace, tools: &Tools, plan: &Plan) -> anyhow::Result<()> {
+        let options = options_of(plan);
         let build = |part, options| build::parts(workspace, tools, &[part], options);
         match self {
             Self::Browser(browser) => browser.find_or_install().map(drop),
@@ -97,7 +98,8 @@ impl Need {
             Self::XmtpSdk => tools.install_apart(workspace, "tests/xmtp"),
             Self::ModelSdks => tools.install_apart(workspace, "tests/sdks"),
             Self::Logins => tools.install_apart(workspace, "tests/logins"),
-            Self::Gateway => gateway::for_tests(workspace),
+            Self::Gateway if plan.has_thorough_tests() => gateway::for_tests(workspace),
+            Self::Gateway => gateway::for_dev(workspace),
             Self::Agent => build(Part::Agent, options),
             Self::StoreSuite => build(Part::StoreSuite, options),
             Self::TestWorker => build(Part::Worker, options.for_tests()),
@@ -115,10 +117,6 @@ pub(super) struct Ready {
 }
 
 impl Ready {
-    pub(super) fn tools(&self) -> &Tools {
-        &self.tools
-    }
-
     /// Whether all needs of `file` are met.
     pub(super) fn serves(&self, file: &TestFile) -> bool {
         self.layers.contains(&file.layer())
@@ -136,36 +134,24 @@ impl Ready {
 }
 
 /// Meets the needs of `plan` and its `files`, each as a step of `summary`. A failure stops only the layers that have that need.
-/// Returns nothing if a step failed that all layers need.
+/// Returns nothing if there is no file, or if the build failed that all layers need.
 pub(super) fn prepare(
     workspace: &Workspace,
+    tools: &Tools,
     plan: &Plan,
     files: &[TestFile],
     summary: &Summary,
 ) -> Option<Ready> {
-    let mut layers: Vec<_> = plan.node_layers().collect();
-    let tools = summary.prepare("installing npm packages", || {
-        if layers.is_empty() || !plan.has_thorough_tests() {
-            Tools::ready(workspace)
-        } else {
-            Tools::ready_for_all_tests(workspace)
-        }
-    })?;
-    let options = Options {
-        test_build: false,
-        debug: plan.is_debug(),
-    };
-    let needs_here = |layer| match needs_of(layer) {
-        (main, further) if plan.has_thorough_tests() => [main, further].concat(),
-        (main, _) => main.to_vec(),
-    };
-    let mut needs: BTreeSet<_> = layers.iter().copied().flat_map(needs_here).collect();
+    if files.is_empty() {
+        return None;
+    }
+    let mut needs = needs_in(plan);
     needs.extend(files.iter().filter_map(own_browser).map(Need::Browser));
     let (downloads, builds): (Vec<_>, _) = needs.into_iter().partition(|need| need.is_download());
     // Meets each need, and returns those that failed.
     let meet = |mut needs: Vec<Need>| {
         needs.retain(|need| {
-            let met = summary.prepare(need.name(), || need.meet(workspace, &tools, options));
+            let met = summary.prepare(need.name(), || need.meet(workspace, tools, plan));
             met.is_none()
         });
         needs
@@ -173,29 +159,56 @@ pub(super) fn prepare(
 
     let (mut unmet, built) = side_by_side(
         || meet(downloads),
-        || build_for_all(workspace, &tools, plan, options, summary),
+        || {
+            summary.prepare("building the Worker, the client and the site", || {
+                build_for_all(workspace, tools, plan)
+            })
+        },
     );
     built?;
     // These come after the downloads, because packing the release may install Python too.
     unmet.extend(meet(builds));
-    layers.retain(|layer| !needs_here(*layer).iter().any(|need| unmet.contains(need)));
-    Some(Ready { tools, layers })
+    let is_served = |layer: &Layer| !chosen_needs(plan, *layer).iter().any(|need| unmet.contains(need));
+    Some(Ready {
+        tools: tools.clone(),
+        layers: plan.built_layers().filter(is_served).collect(),
+    })
 }
 
-/// Builds what all chosen layers need. Returns nothing if that failed.
-fn build_for_all(
-    workspace: &Workspace,
-    tools: &Tools,
-    plan: &Plan,
-    options: Options,
-    summary: &Summary,
-) -> Option<()> {
-    let build = |name, parts| summary.prepare(name, || build::parts(workspace, tools, parts, options));
-    if plan.node_layers().next().is_some() {
-        build("building the Worker, the client and the site", &[])
-    } else if plan.has_quick_checks() {
-        build("building the client", &[Part::Client])
-    } else {
-        Some(())
+/// Makes the builds of [`prepare`], and installs only the tools that they need. Stops at the first failure.
+pub(super) fn build_only(workspace: &Workspace, plan: &Plan) -> anyhow::Result<()> {
+    if plan.built_layers().next().is_none() {
+        return Ok(());
     }
+    let tools = Tools::ready(workspace)?;
+    build_for_all(workspace, &tools, plan)?;
+    let mut builds = needs_in(plan).into_iter().filter(|need| !need.is_download());
+    builds.try_for_each(|need| need.meet(workspace, &tools, plan))
+}
+
+fn needs_in(plan: &Plan) -> BTreeSet<Need> {
+    let needs = plan.built_layers().flat_map(|layer| chosen_needs(plan, layer));
+    needs.collect()
+}
+
+/// The needs of those files of `layer` that `plan` chooses.
+fn chosen_needs(plan: &Plan, layer: Layer) -> Vec<Need> {
+    match needs_of(layer) {
+        (main, further) if plan.has_thorough_tests() => [main, further].concat(),
+        (main, _) => main.to_vec(),
+    }
+}
+
+fn options_of(plan: &Plan) -> Options {
+    Options {
+        test_build: false,
+        debug: plan.is_debug(),
+    }
+}
+
+/// Builds what every layer needs. No main path reads the API reference.
+fn build_for_all(workspace: &Workspace, tools: &Tools, plan: &Plan) -> anyhow::Result<()> {
+    let mut parts = vec![Part::Worker, Part::Client, Part::Site];
+    parts.extend(plan.has_thorough_tests().then_some(Part::Reference));
+    build::parts(workspace, tools, &parts, options_of(plan))
 }

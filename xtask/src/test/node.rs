@@ -137,7 +137,7 @@ fn run_file(
 }
 
 /// Escapes `text` for a regular expression.
-fn literal_pattern(text: &str) -> String {
+pub(super) fn literal_pattern(text: &str) -> String {
     text.chars()
         .flat_map(|letter| {
             let escape = (!letter.is_alphanumeric() && letter != ' ').then_some('\\');

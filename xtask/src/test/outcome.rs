@@ -40,7 +40,7 @@ impl Outcome {
         let mut outcome = Self::default();
         let (mut name, mut time) = ("", Duration::ZERO);
         for line in report.lines() {
-            outcome.counts += Counts::of_tap_line(line).unwrap_or_default();
+            outcome.counts += Counts::of_node_line(line).unwrap_or_default();
             let line = line.trim();
             if line.starts_with("ok ") || line.starts_with("not ok ") {
                 name = line.split_once(" - ").map_or(line, |(_, name)| name);
@@ -53,6 +53,20 @@ impl Outcome {
             }
         }
         outcome
+    }
+
+    /// Reads the counts that end the `log` of `node --test`.
+    pub(super) fn of_log(log: &str) -> Self {
+        let mut counts: Counts = log.lines().filter_map(Counts::of_node_line).sum();
+        // Node counts a file in which no test was chosen as a passed test.
+        let is_empty_file = |line: &&str| line.starts_with('✔') && line.contains(".test.mjs (");
+        for _ in log.lines().filter(is_empty_file) {
+            counts.passed = counts.passed.saturating_sub(1);
+        }
+        Self {
+            counts,
+            ..Self::default()
+        }
     }
 
     /// Keeps the start of the list of failures that ends the `log` of Node's test runner.
@@ -72,7 +86,7 @@ impl Outcome {
     }
 }
 
-/// A check, such as formatting, counts as one test.
+/// A step without counts of its own counts as one test.
 impl From<bool> for Outcome {
     fn from(passed: bool) -> Self {
         let mut outcome = Self::default().ended(passed);
@@ -112,6 +126,13 @@ mod tests {
         );
         assert_eq!(read("    PASS [   1.500s] a b::c"), Some(timed(1500, "a b::c")));
         assert_eq!(read("    FAIL [   1.500s] ( 1/20) a b::c"), None);
+    }
+
+    #[test]
+    fn a_file_without_a_chosen_test_is_no_passed_test() {
+        let log = "✔ it holds (1.5ms)\n✔ rules/other.test.mjs (90ms)\nℹ tests 3\nℹ pass 2\nℹ fail 1\n";
+        let counts = Outcome::of_log(log).counts;
+        assert_eq!((counts.passed, counts.failed), (1, 1));
     }
 
     #[test]

@@ -5,11 +5,10 @@ use fs_err as fs;
 
 use crate::{
     cli::{Layer, TestArguments},
-    stamp,
     workspace::Workspace,
 };
 
-/// The files of the quick run, beside the whole layer of rules: the product's main paths in workerd, Chromium and Node. They must pass on quick builds,
+/// The files of the quick run: the product's main paths in workerd, Chromium and Node. They must pass on quick builds,
 /// with the npm packages of the root alone.
 const MAIN_PATHS: &[&str] = &[
     "platform/durability",
@@ -24,9 +23,6 @@ const MAIN_PATHS: &[&str] = &[
     "agents/readme",
     "agents/serve",
 ];
-
-/// The long files of the last layer start first, so that none of them runs alone at the end.
-const LONGEST: &[&str] = &["release/deploy", "release/quick_start"];
 
 /// The files of [`Queue::Waiting`].
 const WAITING: &[&str] = &[
@@ -53,40 +49,20 @@ const WAITING: &[&str] = &[
 /// The files of [`Queue::Background`].
 const BACKGROUND: &[&str] = &["agents/planted_mistakes", "agents/simulated_year"];
 
-/// The files that the run for a commit leaves to the nightly run, so that it takes less than an hour. Decision 0044 says which
-/// files may stand here, and what a commit can therefore break unnoticed.
-const NIGHTLY: &[&str] = &[
-    "agents/planted_mistakes",
-    "browser/demo_controls",
-    "browser/demo_members",
-    "browser/demo_playground",
-    "browser/demo_restarts",
-    "browser/firefox",
-    "release/check",
-    "release/drill",
-    "release/logins",
-    "release/python",
-    "release/refund_desk",
-];
-
 /// The files that mean nothing on quick builds: one has the size budgets, and in the other wrangler makes release builds.
 const RELEASE_ONLY: &[&str] = &["platform/size", "platform/wrangler"];
 
-const QUICK_LEAVES_OUT: &str = "That was the quick run. `cargo xtask test --all` tests release builds, and adds clippy, doc examples, more seeds,\n\
-    the other tests in workerd, Chromium and Node, Firefox, WebKit, third-party clients, XMTP's SDK, Bun, Deno and the packed release.";
+const QUICK_LEAVES_OUT: &str = "That was the quick run. `cargo xtask test --all` tests release builds, and adds the other crates, more seeds,\n\
+    the other tests in workerd, Chromium and Node, Firefox, WebKit, third-party clients, XMTP's SDK, Bun, Deno and the packed release.\n\
+    `cargo xtask lint` checks formatting, types, lints and documents.";
 
 const FILE_SUFFIX: &str = ".test.mjs";
-
-/// The sources whose unit tests lie beside them. Those tests belong to the layer of rules.
-const TESTED_SOURCES: &[&str] = &["apps/approvals/src", "web-client/ts"];
 
 /// How much of each layer runs.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 enum Scope {
     /// The tests that show soonest whether the product works.
     Quick,
-    /// Every test but those of [`NIGHTLY`].
-    Commit,
     /// Every test.
     All,
 }
@@ -106,8 +82,8 @@ pub(super) enum Queue {
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(super) struct TestFile {
     layer: Layer,
-    /// The path below the root of the checkout, without [`FILE_SUFFIX`].
-    stem: String,
+    /// The path below `tests`, without [`FILE_SUFFIX`].
+    name: String,
 }
 
 impl TestFile {
@@ -115,9 +91,9 @@ impl TestFile {
         self.layer
     }
 
-    /// Such as `browser/demo`, or `web-client/ts/rules/push` for a file outside `tests/`.
+    /// Such as `browser/demo`.
     pub(super) fn name(&self) -> &str {
-        self.stem.strip_prefix("tests/").unwrap_or(&self.stem)
+        &self.name
     }
 
     pub(super) fn queue(&self) -> Queue {
@@ -130,18 +106,14 @@ impl TestFile {
         }
     }
 
-    fn is_in(&self, scope: Scope) -> bool {
-        match scope {
-            Scope::Quick => self.layer == Layer::Rules || MAIN_PATHS.contains(&self.name()),
-            Scope::Commit => !NIGHTLY.contains(&self.name()),
-            Scope::All => true,
-        }
-    }
-
     /// The path below the root of the checkout.
     pub(super) fn path(&self) -> String {
-        format!("{}{FILE_SUFFIX}", self.stem)
+        path_of(&self.name)
     }
+}
+
+fn path_of(name: &str) -> String {
+    format!("tests/{name}{FILE_SUFFIX}")
 }
 
 /// The tests that one command line chooses.
@@ -158,8 +130,6 @@ impl Plan {
         let is_narrowed = !arguments.layers.is_empty() || arguments.filter.is_some();
         let scope = if arguments.all || is_narrowed {
             Scope::All
-        } else if arguments.commit {
-            Scope::Commit
         } else {
             Scope::Quick
         };
@@ -174,8 +144,7 @@ impl Plan {
         }
         Self {
             scope,
-            // The unit layer needs only the client's type declarations.
-            debug: arguments.debug || scope == Scope::Quick || layers == [Layer::Unit],
+            debug: arguments.debug || scope == Scope::Quick,
             layers,
             filter: arguments.filter.clone(),
         }
@@ -185,9 +154,10 @@ impl Plan {
         self.layers.contains(&layer)
     }
 
-    /// The chosen layers whose tests run in Node.
-    pub(super) fn node_layers(&self) -> impl Iterator<Item = Layer> {
-        self.layers.iter().copied().filter(|layer| *layer != Layer::Unit)
+    /// The chosen layers that test the built product, each with the files of its folder.
+    pub(super) fn built_layers(&self) -> impl Iterator<Item = Layer> {
+        let is_built = |layer: &Layer| !matches!(layer, Layer::Unit | Layer::Rules);
+        self.layers.iter().copied().filter(is_built)
     }
 
     /// Only tests whose name contains this text run.
@@ -205,62 +175,42 @@ impl Plan {
         self.scope != Scope::Quick
     }
 
-    /// Whether formatting, types, the TypeScript and requirements are checked.
-    pub(super) fn has_quick_checks(&self) -> bool {
-        self.has(Layer::Unit) && self.filter.is_none()
-    }
-
-    /// Whether clippy runs, and the mutants are checked.
-    pub(super) fn has_thorough_checks(&self) -> bool {
-        self.has_quick_checks() && self.has_thorough_tests()
+    /// Whether the simulations must find a sample of the mutants.
+    pub(super) fn has_mutants(&self) -> bool {
+        self.has(Layer::Unit) && self.has_thorough_tests() && self.filter.is_none()
     }
 
     /// Tells the reader what did not run.
-    pub(super) fn left_out(&self) -> Option<String> {
-        match self.scope {
-            Scope::Quick => Some(QUICK_LEAVES_OUT.to_owned()),
-            Scope::Commit => Some(format!(
-                "These files did not run. `cargo xtask test --all` runs them, and so does naming their layer:\n  {}",
-                NIGHTLY.join("\n  ")
-            )),
-            Scope::All => None,
-        }
+    pub(super) fn left_out(&self) -> Option<&'static str> {
+        (self.scope == Scope::Quick).then_some(QUICK_LEAVES_OUT)
     }
 
-    /// The chosen files, in the order in which they start. Fails if a layer's folder cannot be read.
+    /// The chosen files, in the order in which they start.
+    /// Fails if a layer's folder cannot be read, or a list of this module names no file.
     pub(super) fn files(&self, workspace: &Workspace) -> anyhow::Result<Vec<TestFile>> {
+        for name in [MAIN_PATHS, WAITING, BACKGROUND, RELEASE_ONLY].concat() {
+            let path = path_of(name);
+            anyhow::ensure!(
+                workspace.path(&path).exists(),
+                "{} lists {path}, which does not exist",
+                file!()
+            );
+        }
         let mut files = Vec::new();
-        for layer in self.node_layers() {
+        for layer in self.built_layers() {
             for entry in fs::read_dir(workspace.path(format!("tests/{layer}")))? {
                 if let Some(stem) = entry?.file_name().to_string_lossy().strip_suffix(FILE_SUFFIX) {
-                    let stem = format!("tests/{layer}/{stem}");
-                    files.push(TestFile { layer, stem });
+                    let name = format!("{layer}/{stem}");
+                    files.push(TestFile { layer, name });
                 }
             }
         }
-        if self.has(Layer::Rules) {
-            files.extend(beside_sources(workspace)?);
-        }
-        files.retain(|file| file.is_in(self.scope));
+        files.retain(|file| self.scope == Scope::All || MAIN_PATHS.contains(&file.name()));
         files.retain(|file| !(self.debug && RELEASE_ONLY.contains(&file.name())));
-        files.sort_by_key(|file| (!LONGEST.contains(&file.name()), file.layer, file.stem.clone()));
+        // The release has the longest files. They start first, so that none of them runs alone at the end.
+        files.sort_by_key(|file| (file.layer != Layer::Release, file.layer, file.name.clone()));
         Ok(files)
     }
-}
-
-/// The test files in [`TESTED_SOURCES`], at any depth.
-fn beside_sources(workspace: &Workspace) -> anyhow::Result<Vec<TestFile>> {
-    let mut files = Vec::new();
-    for file in stamp::files(workspace, TESTED_SOURCES)? {
-        let path = file.strip_prefix(workspace.root())?.to_string_lossy();
-        if let Some(stem) = path.strip_suffix(FILE_SUFFIX) {
-            files.push(TestFile {
-                layer: Layer::Rules,
-                stem: stem.to_owned(),
-            });
-        }
-    }
-    Ok(files)
 }
 
 #[cfg(test)]
@@ -285,44 +235,6 @@ mod tests {
     }
 
     #[test]
-    fn the_whole_run_has_the_files_and_checks_of_the_quick_run_and_more() {
-        let (quick, all) = (names(""), names("--all"));
-        assert!(quick.len() < all.len() && quick.iter().all(|name| all.contains(name)));
-        let checks = |words| (plan(words).has_quick_checks(), plan(words).has_thorough_checks());
-        assert_eq!(["", "--all"].map(checks), [(true, false), (true, true)]);
-    }
-
-    #[test]
-    fn the_run_for_a_commit_has_the_quick_run_and_all_checks_and_names_each_file_that_it_lacks() {
-        let (plan, chosen) = (plan("--commit"), names("--commit"));
-        assert!(plan.has_thorough_checks() && !plan.is_debug());
-        assert!(names("").iter().all(|name| chosen.contains(name)));
-        let mut lacking = names("--all");
-        lacking.retain(|name| !chosen.contains(name));
-        let remark = plan.left_out().expect("a remark");
-        let mut named: Vec<_> = remark.lines().skip(1).map(str::trim).collect();
-        named.sort_unstable();
-        assert_eq!(named, lacking);
-    }
-
-    #[test]
-    fn the_quick_run_has_every_test_of_the_rules() {
-        let (quick, rules) = (names(""), names("rules"));
-        assert!(rules.iter().all(|name| quick.contains(name)));
-        for folder in ["rules/", "apps/approvals/src/", "web-client/ts/"] {
-            assert!(rules.iter().any(|name| name.starts_with(folder)), "{folder}");
-        }
-    }
-
-    #[test]
-    fn every_listed_file_exists() {
-        let all = names("--all");
-        for name in [MAIN_PATHS, LONGEST, WAITING, BACKGROUND, NIGHTLY, RELEASE_ONLY].concat() {
-            assert!(all.iter().any(|file| file == name), "{name}");
-        }
-    }
-
-    #[test]
     fn a_named_layer_runs_whole_and_on_release_builds() {
         assert_eq!(names("browser"), names("browser --all"));
         assert!(!plan("browser").is_debug());
@@ -330,9 +242,9 @@ mod tests {
     }
 
     #[test]
-    fn a_filter_searches_all_tests_and_skips_the_checks() {
+    fn a_filter_searches_all_tests_and_skips_the_mutants() {
         assert_eq!(names("--filter reload"), names("--all"));
         let plan = plan("--filter reload");
-        assert!(plan.has_thorough_tests() && !plan.has_quick_checks() && !plan.has_thorough_checks());
+        assert!(plan.has_thorough_tests() && !plan.has_mutants());
     }
 }

@@ -26,11 +26,6 @@ impl Scale {
             .with_context(|| format!("{VARIABLE} is {text:?}, but must be a whole number from 1 to 65535"))
     }
 
-    /// Whether the run does no more than that of every commit.
-    pub(super) fn is_usual(self) -> bool {
-        self == Self::USUAL
-    }
-
     /// Stretches a time limit, so that it fits the larger work.
     pub(super) fn of(self, limit: Duration) -> Duration {
         limit * u32::from(self.0.get())
@@ -43,9 +38,7 @@ mod tests {
 
     #[test]
     fn a_scale_above_one_stretches_the_limits() -> anyhow::Result<()> {
-        let [one, five] = ["1", "5"].map(|text| Scale::parse(text.as_ref()));
-        let (one, five) = (one?, five?);
-        assert!(one.is_usual() && !five.is_usual());
+        let five = Scale::parse("5".as_ref())?;
         assert_eq!(five.of(Duration::from_secs(60)), Duration::from_secs(300));
         Ok(())
     }

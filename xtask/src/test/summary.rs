@@ -155,7 +155,7 @@ mod tests {
     #[test]
     fn a_failed_build_fails_the_run_and_is_named() {
         let summary = Summary::default();
-        summary.test("a check", || Ok(true.into()));
+        summary.test("a test", || Ok(true.into()));
         assert_eq!(summary.prepare::<()>("a build", || anyhow::bail!("broken")), None);
         assert!(
             summary

@@ -3,6 +3,7 @@
 //! They are the file `record-golden.json` of the repository social-harness/moltzap (Apache-2.0), at wire version
 //! 2026.1021.3. The file is not part of this repository. So the test is ignored, and the runner counts it as skipped.
 //! Set [`VARIABLE`] to the absolute path of the file, and `cargo xtask test` runs it. A missing file then fails the test.
+//! `.ci/public-records` downloads the file, and prints that path.
 
 use std::{env, fs};
 

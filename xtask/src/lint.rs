@@ -1,0 +1,144 @@
+//! `cargo xtask lint`: the checks that read the sources, and run no part of the product. Start at `run`.
+
+use std::process::Command;
+
+use crate::{
+    build::{self, Options},
+    children,
+    cli::Part,
+    progress,
+    threads::side_by_side,
+    tools::{Tools, install_component},
+    workspace::Workspace,
+};
+
+/// The projects whose types no build checks.
+const TYPED_PROJECTS: &[&str] = &[
+    "web-client/tsconfig.types.json",
+    "apps/cli/tsconfig.json",
+    "edge/tsconfig.json",
+    "tests/support/tsconfig.json",
+    "web-client/tools/tsconfig.json",
+    "www/build/tsconfig.json",
+    "xtask/scripts/tsconfig.json",
+];
+
+/// A command that must succeed, with its name for the reader.
+type Check = (&'static str, Command);
+
+/// Runs every check, even after a failure. An error names those that failed, or the tool or build that they lack.
+pub(crate) fn run(workspace: &Workspace) -> anyhow::Result<()> {
+    install_component(workspace, "rustfmt")?;
+    install_component(workspace, "clippy")?;
+    let tools = Tools::ready(workspace)?;
+    // The types of the wasm module come from its build.
+    let quick = Options {
+        test_build: false,
+        debug: true,
+    };
+    build::parts(workspace, &tools, &[Part::Client], quick)?;
+    let scripts = checks_of_scripts(&tools)?;
+    let (rust, scripts) = side_by_side(|| failed(checks_of_rust(workspace)), || failed(scripts));
+    let failed = [rust, scripts].concat();
+    anyhow::ensure!(failed.is_empty(), "these checks failed: {}", failed.join("; "));
+    progress::step("every check passed");
+    Ok(())
+}
+
+/// Clippy runs for this machine's target. That covers the wasm crates, because no shipped code depends on the target.
+fn checks_of_rust(workspace: &Workspace) -> Vec<Check> {
+    let mut rustfmt = workspace.cargo();
+    rustfmt.args(["fmt", "--all", "--check"]);
+    vec![
+        ("formatting, which `cargo fmt --all` corrects", rustfmt),
+        ("clippy", clippy(workspace)),
+    ]
+}
+
+/// Fails if an npm package is missing.
+fn checks_of_scripts(tools: &Tools) -> anyhow::Result<Vec<Check>> {
+    let node = |arguments: &[&str]| {
+        let mut node = tools.node();
+        node.args(arguments);
+        node
+    };
+    let mut biome = tools.npm_program("node_modules/.bin/biome")?;
+    biome.arg("format");
+    let mut checks = vec![
+        ("formatting, which `npm run format` corrects", biome),
+        ("npm run lint", node(&["--run", "lint"])),
+        ("npm run api:check", node(&["--run", "api:check"])),
+        (
+            "the checks of the documents and workflows",
+            node(&["--test", "--test-reporter=dot", "xtask/scripts/*.test.mjs"]),
+        ),
+        (
+            "a test for every requirement",
+            node(&["xtask/scripts/requirements.mjs", "--missing"]),
+        ),
+    ];
+    for &project in TYPED_PROJECTS {
+        let mut tsc = tools.tsc()?;
+        tsc.args(["--project", project]);
+        checks.push((project, tsc));
+    }
+    Ok(checks)
+}
+
+/// Runs the checks in order, and returns the names of those that failed.
+fn failed(checks: Vec<Check>) -> Vec<&'static str> {
+    let mut names = Vec::new();
+    for (name, mut command) in checks {
+        progress::step(format_args!("checking: {name}"));
+        if let Err(error) = children::run(name, &mut command) {
+            progress::failure(&error);
+            names.push(name);
+        }
+    }
+    names
+}
+
+/// Finds what `cargo clippy --workspace --all-targets -- -D warnings` finds. The script says why it is faster.
+fn clippy(workspace: &Workspace) -> Command {
+    let mut cargo = workspace.cargo();
+    cargo.env("RUSTC_WORKSPACE_WRAPPER", workspace.path("xtask/scripts/lint.sh"));
+    cargo.args(["build", "--quiet", "--workspace", "--all-targets"]);
+    cargo
+}
+
+#[cfg(test)]
+mod thorough {
+    use fs_err as fs;
+
+    use super::*;
+    use crate::folders;
+
+    #[test]
+    fn a_warning_of_clippy_in_a_test_fails_the_lints() -> anyhow::Result<()> {
+        let workspace = Workspace::here();
+        install_component(&workspace, "clippy")?;
+        let folder = workspace.target().join("tmp/linted");
+        folders::empty(&folder)?;
+        let manifest = r#"
+            package = { name = "linted", edition = "2024" }
+            workspace = {}
+            lib.path = "lib.rs"
+            test = [{ name = "outer", path = "outer.rs" }]"#;
+        fs::write(folder.join("Cargo.toml"), manifest)?;
+        fs::write(folder.join("lib.rs"), "pub const TEXT: &str = \"a\";")?;
+        let lint = |claim: &str| {
+            let test = format!("#[test] fn holds() {{ assert!({claim}); }}");
+            fs::write(folder.join("outer.rs"), test)?;
+            let mut clippy = clippy(&workspace);
+            clippy
+                .current_dir(&folder)
+                .env("CARGO_TARGET_DIR", folder.join("target"));
+            clippy.output()
+        };
+        assert!(lint("linted::TEXT.contains('a')")?.status.success());
+        let refused = lint("linted::TEXT.to_owned().len() != 0")?;
+        assert!(!refused.status.success());
+        assert!(String::from_utf8_lossy(&refused.stderr).contains("clippy::len_zero"));
+        Ok(())
+    }
+}

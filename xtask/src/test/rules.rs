@@ -1,0 +1,31 @@
+//! Runs `npm test`, which is the layer of rules, and counts its tests. They run on the sources, and so wait for no build.
+
+use std::time::Duration;
+
+use fs_err as fs;
+
+use super::{node::literal_pattern, outcome::Outcome};
+use crate::{children, tools::Tools, workspace::Workspace};
+
+/// How long the command may take before it counts as hung. It shares the cores with the builds.
+const TIMEOUT: Duration = Duration::from_secs(1800);
+
+/// Only tests whose name contains `filter` run. Prints the output at the end, so that it does not mix with that of the builds.
+pub(super) fn run(workspace: &Workspace, tools: &Tools, filter: Option<&str>) -> anyhow::Result<Outcome> {
+    let reports = workspace.target().join("test-reports");
+    fs::create_dir_all(&reports)?;
+    let log = reports.join("rules.log");
+    let output = fs::File::create(&log)?.into_file();
+    let mut node = tools.node();
+    node.args(["--run", "test"]).env("FORCE_COLOR", "0");
+    if let Some(text) = filter {
+        // After the script's files, Node would take the option for another file.
+        let pattern = literal_pattern(text).replace('\\', r"\\").replace('"', r#"\""#);
+        node.env("NODE_OPTIONS", format!("--test-name-pattern=\"{pattern}\""));
+    }
+    node.stdout(output.try_clone()?).stderr(output);
+    let status = children::finish_within("npm test", &mut node, TIMEOUT);
+    let log = String::from_utf8_lossy(&fs::read(log)?).into_owned();
+    eprint!("{log}");
+    Ok(Outcome::of_log(&log).explained_by(&log).ended(status?.success()))
+}
