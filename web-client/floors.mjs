@@ -97,6 +97,14 @@ export default {
       to: { path: TS, pathNot: [`${TS}(rules|app)/`, `${TS}endpoint/(index|verify)\\.ts$`] },
     },
     {
+      name: "one-module-imports-protobuf",
+      comment:
+        "Import it from endpoint/transport/protobuf.ts. The package has the library and the generated code only in that script.",
+      severity: "error",
+      from: { path: TS, pathNot: `${TS}endpoint/transport/(protobuf\\.ts$|generated/)` },
+      to: { path: ["@bufbuild/", `${TS}endpoint/transport/generated/`] },
+    },
+    {
       name: "no-cycle-of-folders",
       comment: "Move what both folders need into the lower one.",
       severity: "error",

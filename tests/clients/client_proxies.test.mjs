@@ -2,17 +2,12 @@
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
+import { Backend, ours, topics } from "../support/backend_client.mjs";
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { account, inboxId, installation, keyPackage } from "../support/identities.mjs";
 import { startProxy } from "../support/proxy.mjs";
 import { until } from "../support/until.mjs";
-import { encode } from "../support/wire.mjs";
-
-const dist = new URL("../../target/client-package/dist/", import.meta.url);
-const { Backend, topics } = await import(new URL("backend.js", dist));
-const { clientEnvelope } = await import(new URL("endpoint/backend/tables.js", dist));
-const { decode } = await import(new URL("endpoint/transport/wire.js", dist));
 
 describe("the Backend client behind a proxy", { concurrency: true, timeout: 120_000 }, () => {
   let deployment;
@@ -29,8 +24,7 @@ describe("the Backend client behind a proxy", { concurrency: true, timeout: 120_
   });
   after(() => deployment?.stop());
 
-  const publish = async (envelope) =>
-    (await direct.publish([decode(clientEnvelope, encode("xmtp.backend.v1.ClientEnvelope", envelope))]))[0];
+  const publish = async (envelope) => (await direct.publish([ours(envelope)]))[0];
   const post = (group = envelopes.groupId()) => publish(envelopes.groupMessage(group, crypto.randomUUID()));
   const next = async (subscription) => (await subscription.next()).value.meta;
   const connect = async (t, behaviour, options) => {

@@ -1,7 +1,8 @@
 // The built `Backend` client, and conversions between its envelopes and those of the tests.
 
 /** @import { Envelope } from "./messages.js" */
-import { clientEnvelope } from "../../target/client-package/dist/endpoint/backend/tables.js";
+import { envelopeOf } from "../../target/client-package/dist/endpoint/backend/envelopes.js";
+import { ClientEnvelopeSchema } from "../../target/client-package/dist/endpoint/transport/protobuf.js";
 import { decode } from "../../target/client-package/dist/endpoint/transport/wire.js";
 import * as envelopes from "./envelopes.mjs";
 import { encode } from "./wire.mjs";
@@ -12,7 +13,8 @@ export { Backend, ConclaveError, PublishError, topics } from "../../target/clien
  * Converts a test envelope to the package's type.
  * @param {Envelope} envelope
  */
-export const ours = (envelope) => decode(clientEnvelope, encode("xmtp.backend.v1.ClientEnvelope", envelope));
+export const ours = (envelope) =>
+  envelopeOf(decode(ClientEnvelopeSchema, encode("xmtp.backend.v1.ClientEnvelope", envelope)));
 
 /** @param {Uint8Array} group @param {string} text */
 export const post = (group, text) => ours(envelopes.groupMessage(group, text));

@@ -15,22 +15,22 @@ const root = fileURLToPath(new URL("../../", import.meta.url));
 const MODULE = path.join(root, "target/client-package/dist/conclave_web_client_bg.wasm");
 const READMES = { client: "web-client/README.md", approvals: "apps/approvals/README.md" };
 /** The endpoint's size budget, including module and glue, in KiB after brotli. */
-const ENDPOINT_KIB_MAX = 640;
+const ENDPOINT_KIB_MAX = 660;
 /**
  * The budgets of the entries that add code to an endpoint. An entry of the approvals counts with the client's scripts that it imports.
  * @type {Record<string, number>}
  */
 const LAYERED_KIB_MAX = {
-  "@conclave/client/app": 676,
-  "@conclave/client/cloudflare": 684,
-  "@conclave/client/extension": 690,
-  "@conclave/client/react": 670,
-  "@conclave/client/service-worker": 669,
-  "@conclave/approvals": 739,
-  "@conclave/approvals/cloudflare": 763,
-  "@conclave/approvals/react": 744,
-  "@conclave/approvals/service-worker": 728,
-  "@conclave/approvals/verify": 702,
+  "@conclave/client/app": 696,
+  "@conclave/client/cloudflare": 704,
+  "@conclave/client/extension": 710,
+  "@conclave/client/react": 690,
+  "@conclave/client/service-worker": 689,
+  "@conclave/approvals": 759,
+  "@conclave/approvals/cloudflare": 783,
+  "@conclave/approvals/react": 764,
+  "@conclave/approvals/service-worker": 748,
+  "@conclave/approvals/verify": 722,
 };
 /** The allowed difference between table and build, in KiB. Covers rounding and compiler versions. */
 const ROUNDING_KIB = 1;

@@ -1,4 +1,4 @@
-// `npm run notices`: writes the licence notices of the crates in each program that we ship, with cargo-about.
+// `npm run notices`: writes the licence notices of each program that we ship. cargo-about finds those of the crates.
 //
 // The files are committed, because cargo-about takes minutes to compile. `notices.test.mjs` fails when they are stale.
 
@@ -109,6 +109,16 @@ ${fs.readFileSync(path.join(sysroot, "share/doc/rust/licenses/Unicode-3.0.txt"),
   );
 }
 
+/** The client contains this npm package, which has its licences only at the top of its scripts. */
+function protobufSection() {
+  const folder = path.join(ROOT, "node_modules/@bufbuild/protobuf/dist/esm");
+  const headers = ["index.js", "wire/varint.js"].map((script) => {
+    const [header] = /^(\/\/.*\n)+/.exec(fs.readFileSync(path.join(folder, script), "utf8")) ?? assert.fail(script);
+    return header.replace(/^\/\/ ?/gm, "");
+  });
+  return section(["@bufbuild/protobuf"], headers.join("\n"));
+}
+
 /** @param {string[]} names @param {string} text */
 function section(names, text) {
   const body = text.replace(/[ \t\r]+$/gm, "").replace(/^\n+|\n+$/g, "");
@@ -120,7 +130,8 @@ if (process.argv[1] === import.meta.filename) {
   execFileSync("cargo", ["fetch", "--locked"], { cwd: ROOT, stdio: "inherit" });
   for (const program of PROGRAMS) {
     const heading = `${program.title} contains the software below. Each licence follows the names that it covers.\n`;
-    const sections = [heading, standardLibrarySection(), ...crateSections(program)];
+    const scripts = program.folder === "web-client" ? [protobufSection()] : [];
+    const sections = [heading, ...scripts, standardLibrarySection(), ...crateSections(program)];
     fs.writeFileSync(path.join(ROOT, noticesFile(program)), sections.join("\n"));
   }
 }

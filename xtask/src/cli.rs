@@ -50,7 +50,7 @@ pub(crate) enum Command {
     Build(BuildArguments),
     /// Generate the documentation of sizes and error codes, and the API reference.
     Docs,
-    /// Generate the Rust types of the wire again, after a change to a .proto file.
+    /// Generate the wire types for Rust and TypeScript again, after a change to a .proto file.
     Proto,
     /// Build every npm package into one folder, with checksums. Publishes nothing.
     Release(release::Arguments),
@@ -351,6 +351,9 @@ pub(crate) fn run(command: Command) -> anyhow::Result<ExitCode> {
         Command::Proto => {
             let arguments = ["run", "--quiet", "--package", "conclave-proto-generate"];
             children::run("generating the wire types", workspace.cargo().args(arguments))?;
+            let mut node = Tools::ready(&workspace)?.node();
+            node.arg("web-client/tools/wire_types.mjs");
+            children::run("generating the client's wire types", &mut node)?;
             true
         }
         Command::Release(arguments) => release::run(&workspace, &arguments).map(|()| true)?,

@@ -86,7 +86,7 @@ export class EnvelopeSteps {
   /** Measures from each publish to its arrival on the open stream. @param {Carrier} carrier @param {AbortSignal} signal */
   async #stream(carrier, signal) {
     const key = randomBytes(32);
-    const stream = new Stream(carrier(this.#link, topics.bytes(topics.welcomes(key)), signal));
+    const stream = new Stream(carrier(this.#link, topics.welcomes(key), signal));
     await stream.read();
     return repeat(DELIVERIES, () => {
       const data = randomBytes(32);

@@ -3,29 +3,21 @@
 /** @import { Link } from "./link.mjs" */
 import { on } from "node:events";
 import { unescape } from "node:querystring";
+import { cursorToWire } from "#client/endpoint/backend/envelopes";
+import { frame } from "#client/endpoint/transport/frames";
+import { SubscriptionService } from "#client/endpoint/transport/protobuf";
+import { encode, pathOf } from "#client/endpoint/transport/wire";
 import { Fault } from "./step.mjs";
 
-/** @typedef {(link: Link, topic: Uint8Array, signal: AbortSignal) => AsyncGenerator<Uint8Array, string>} Carrier It returns how it ended. */
+/** @typedef {(link: Link, topic: string, signal: AbortSignal) => AsyncGenerator<Uint8Array, string>} Carrier It returns how it ended. */
 
-const SERVICE = "/xmtp.backend.v1.SubscriptionService";
-
-/** A protobuf field with fewer than 128 bytes. */
-const field = (/** @type {number} */ number, /** @type {number[]} */ bytes) => [
-  (number << 3) | 2,
-  bytes.length,
-  ...bytes,
-];
-const topicQuery = (/** @type {Uint8Array} */ topic) => field(1, field(1, [...topic]));
-const frame = (/** @type {number[]} */ message) => Uint8Array.of(0, 0, 0, 0, message.length, ...message);
-
-/** The field `id` of a subscription's first update. */
-const FIRST_UPDATE_ID = [1 << 3, 1];
+const { subscribe, subscribeStatic } = SubscriptionService.method;
 
 /** @type {Carrier} */
 export async function* responseBody(link, topic, signal) {
   const headers = { ...link.headers, "content-type": "application/grpc-web+proto", "x-grpc-web": "1" };
-  const body = frame(field(1, topicQuery(topic)));
-  const response = await link.fetch(`${link.url}${SERVICE}/SubscribeStatic`, { method: "POST", headers, body, signal });
+  const body = frame(encode(subscribeStatic.input, { topics: [cursorToWire({ topic, after: 0n })] }));
+  const response = await link.fetch(`${link.url}${pathOf(subscribeStatic)}`, { method: "POST", headers, body, signal });
   if (response.body === null) throw new Fault("refused", "the stream was refused");
   try {
     yield* response.body;
@@ -39,9 +31,10 @@ export async function* responseBody(link, topic, signal) {
 export async function* webSocket(link, topic, signal) {
   // Unlike a browser's, Node's WebSocket takes headers.
   const options = /** @type {never} */ ({ headers: link.headers });
-  const socket = new WebSocket(`${link.url.replace(/^http/, "ws")}${SERVICE}/Subscribe`, options);
+  const socket = new WebSocket(`${link.url.replace(/^http/, "ws")}${pathOf(subscribe)}`, options);
   socket.binaryType = "arraybuffer";
-  socket.onopen = () => socket.send(frame(field(1, [...FIRST_UPDATE_ID, ...field(2, topicQuery(topic))])));
+  const value = { id: 1n, adds: [cursorToWire({ topic, after: 0n })] };
+  socket.onopen = () => socket.send(frame(encode(subscribe.input, { request: { case: "update", value } })));
   let end = "the WebSocket failed";
   socket.onclose = ({ code }) => (end = `the WebSocket closed with code ${code}`);
   signal.addEventListener("abort", () => socket.close());

@@ -1,6 +1,7 @@
 //! `cargo xtask proto`: writes the wire types, the RPC descriptions and the descriptor set into `proto/src/generated`.
 //!
 //! Those files are committed, so that no build has to compile a protobuf compiler first. A test keeps them current.
+//! `web-client/tools/wire_types.mjs` then generates the client's types from the descriptor set.
 
 use std::{fmt::Write as _, path::Path};
 
@@ -20,6 +21,7 @@ const FILES: &[&str] = &[
     "xmtp/identity/credential.proto",
     "grpc/health/v1/health.proto",
     "google/rpc/status.proto",
+    "google/rpc/error_details.proto",
     "conclave/registry/v1/registry.proto",
     "conclave/router/v1/router.proto",
     "conclave/push/v1/push.proto",

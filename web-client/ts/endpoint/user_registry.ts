@@ -5,33 +5,29 @@
  * The lists are not signed, so `app/users/` compares them with each device's *card*: the Registry's signed record of its name and key.
  */
 import { idOf, isUser, looksLikeDevice } from "../rules/addresses.js";
-import { callOnce, type Rpc } from "./backend/calls.js";
-import { devicesIn, USER, type WireUser } from "./backend/user.js";
+import { callOnce, rpcOf } from "./backend/calls.js";
+import { devicesIn } from "./backend/user.js";
 import type { EndpointClient } from "./tabs/endpoint_client.js";
 import type { Connection } from "./transport/connection.js";
+import { RegistryService } from "./transport/protobuf.js";
 import { credentialCodeOf } from "./transport/retry.js";
 import { explain, unexpectedEnd } from "./transport/status.js";
+import { textOf } from "./transport/wire.js";
 import { ConclaveError, hasCode } from "../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../rules/types.js";
 import type { ListedDevice } from "../rules/users/device_list.js";
 
-const LOOKUP_USER: Rpc = {
-  path: "/conclave.registry.v1.RegistryService/LookupUser",
-  request: { fields: { userId: [1, "string", "optional"], agentName: [3, "string", "optional"] } },
-  response: USER,
-};
+const LOOKUP_USER = rpcOf(RegistryService.method.lookupUser, (user) => ({
+  userId: user.userId,
+  listed: devicesIn(user),
+}));
 
-const LOOKUP: Rpc = {
-  path: "/conclave.registry.v1.RegistryService/Lookup",
-  request: { fields: { agentName: [2, "string"] } },
-  response: { fields: { card: [1, "string", "optional"], isSuspended: [2, "bool"] } },
-};
+const LOOKUP = rpcOf(RegistryService.method.lookup, ({ agentCard, isSuspended }) => ({
+  card: agentCard && textOf(agentCard),
+  isSuspended,
+}));
 
-const RETIRE_DEVICE: Rpc = {
-  path: "/conclave.registry.v1.RegistryService/RetireDevice",
-  request: { fields: { agentName: [1, "string"] } },
-  response: { fields: {} },
-};
+const RETIRE_DEVICE = rpcOf(RegistryService.method.retireDevice, () => undefined);
 
 /** The Registry lists at most 100 devices that are retired, 100 that are not, and the one that was asked for. */
 const DEVICES_MAX = 201;
@@ -44,6 +40,7 @@ export interface UserAnswer {
 }
 
 const nameOf = (agent: string): string => agent.slice("agent:".length);
+const byName = (agent: string) => ({ case: "agentName", value: nameOf(agent) }) as const;
 
 /** Its methods throw {@link ConclaveError}. */
 export class UserRegistry {
@@ -73,11 +70,12 @@ export class UserRegistry {
 
   /** Asks for the devices of a user, or of the user of an agent. */
   async lookUp(by: UserAddress | AgentAddress, signal: AbortSignal): Promise<UserAnswer> {
-    const request = isUser(by) ? { userId: idOf(by) } : { agentName: nameOf(by) };
-    const user = (await callOnce(this.#connection, LOOKUP_USER, request, { signal }).catch((thrown: unknown) => {
-      throw failureOf("the user cannot be looked up", thrown);
-    })) as WireUser;
-    const listed = devicesIn(user);
+    const key = isUser(by) ? ({ case: "userId", value: idOf(by) } as const) : byName(by);
+    const { userId, listed } = await callOnce(this.#connection, LOOKUP_USER, { by: key }, { signal }).catch(
+      (thrown: unknown) => {
+        throw failureOf("the user cannot be looked up", thrown);
+      },
+    );
     const agents = new Set(listed.map(({ agent }) => agent).filter(looksLikeDevice));
     if (agents.size !== listed.length || listed.length > DEVICES_MAX)
       throw new ConclaveError("registry-untrusted", "the Registry's answer is no list of devices");
@@ -85,7 +83,7 @@ export class UserRegistry {
     if (listed.some(({ agent, state }) => agent === this.#own && state === "retired"))
       // Expected: that refusal.
       await this.#client.call("userId", [this.#own]).catch(() => undefined);
-    return { userId: user.userId, devices: listed };
+    return { userId, devices: listed };
   }
 
   /** Waits until the Registry knows that this device is open, and returns its user's devices at that time. It makes no call of its own. */
@@ -106,12 +104,13 @@ export class UserRegistry {
     return (await this.#lookUpName(this.#own, signal)).card === own;
   }
 
-  async #lookUpName(agent: AgentAddress, signal: AbortSignal): Promise<{ card?: string; isSuspended: boolean }> {
-    return (await callOnce(this.#connection, LOOKUP, { agentName: nameOf(agent) }, { signal }).catch(
-      (thrown: unknown) => {
-        throw failureOf(`${agent} cannot be looked up`, thrown);
-      },
-    )) as { card?: string; isSuspended: boolean };
+  async #lookUpName(
+    agent: AgentAddress,
+    signal: AbortSignal,
+  ): Promise<{ card: string | undefined; isSuspended: boolean }> {
+    return callOnce(this.#connection, LOOKUP, { by: byName(agent) }, { signal }).catch((thrown: unknown) => {
+      throw failureOf(`${agent} cannot be looked up`, thrown);
+    });
   }
 
   /** Ends a device of this endpoint's user. It can also throw the signal's reason. */

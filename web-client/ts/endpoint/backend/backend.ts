@@ -7,19 +7,25 @@ import { baseAddress } from "../transport/address.js";
 import { Connection, CONNECTION } from "../transport/connection.js";
 import type { Credential } from "../transport/credential.js";
 import type { HttpOptions } from "../transport/http_options.js";
+import {
+  ClientEnvelopeSchema,
+  GetInboxIdsRequest_RequestSchema as IdentifierSchema,
+  IdentifierKind,
+  VerifySmartContractWalletSignaturesRequest_SignatureSchema as WalletSignatureSchema,
+} from "../transport/protobuf.js";
 import { type Statistics, summary } from "../transport/statistics.js";
 import { CallFailure } from "../transport/status.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { bindMembers } from "../../rules/util/proxy.js";
 import { call, groups, type Rpc, TOPIC_BYTES_MAX } from "./calls.js";
 import { configurationOf } from "./configuration.js";
+import { cursorToWire, encodeEnvelope, topicToWire } from "./envelopes.js";
 import { backendError, publishError } from "./failure.js";
 import { checkOptions } from "./options.js";
 import { Query, type QueryOptions } from "./query.js";
 import { GET_CONFIGURATION, GET_INBOX_IDS, PUBLISH, QUERY, QUERY_NEWEST, VERIFY } from "./rpcs.js";
 import { settle } from "./settle.js";
 import { type SubscribeOptions, Subscription } from "./subscription.js";
-import * as tables from "./tables.js";
 import { parseTopics, topics } from "./topics.js";
 import type {
   Configuration,
@@ -33,7 +39,7 @@ import type {
   WalletSignature,
   WalletVerdict,
 } from "./types.js";
-import { encode, type Table, type Union } from "../transport/wire.js";
+import { decode, encode, numberOf } from "../transport/wire.js";
 
 /** The default timeout for one attempt of a call. */
 const TIMEOUT_MS = 30_000;
@@ -128,9 +134,9 @@ export class Backend {
    */
   async publish(envelopes: readonly Envelope[], options: CallOptions = {}): Promise<readonly EnvelopeMeta[]> {
     checkOptions.publish(options);
-    const entries = this.#encodePublish(envelopes);
+    const request = { envelopes: this.#encodePublish(envelopes).map((bytes) => decode(ClientEnvelopeSchema, bytes)) };
     try {
-      const { metas } = (await this.#call(PUBLISH, { entries }, options)) as { metas: EnvelopeMeta[] };
+      const metas = await this.#call(PUBLISH, request, options);
       if (metas.length === envelopes.length) return metas;
     } catch (thrown) {
       throw thrown instanceof CallFailure ? publishError(thrown) : thrown;
@@ -176,10 +182,9 @@ export class Backend {
         throw new ConclaveError("invalid-argument", `\`${name}\` is a whole number of at least 1.`);
       }
     }
-    return new Query(parseTopics(topics), this.configuration.limits, options, async (queries, limit) => {
-      const answer = await this.#call(QUERY, { queries, limit }, options).catch(typed("Query"));
-      return answer as { envelopes: StoredEnvelope[]; hasMore: boolean };
-    });
+    return new Query(parseTopics(topics), this.configuration.limits, options, async (queries, limit) =>
+      this.#call(QUERY, { queries: queries.map(cursorToWire), limit }, options).catch(typed("Query")),
+    );
   }
 
   /**
@@ -201,11 +206,9 @@ export class Backend {
     const asked = parseTopics(topics);
     const newest = new Map<Topic, StoredEnvelope>();
     const ask = async (group: readonly Topic[]): Promise<void> => {
-      const request = { topics: group, includeFullEnvelope };
+      const request = { topics: group.map(topicToWire), includeFullEnvelope };
       try {
-        const { results } = (await this.#call(QUERY_NEWEST, request, options).catch(typed("QueryNewest"))) as {
-          results: (StoredEnvelope & { topic: Topic })[];
-        };
+        const results = await this.#call(QUERY_NEWEST, request, options).catch(typed("QueryNewest"));
         // Match results by topic, not by index (API-245).
         for (const { topic, meta, envelope } of results) if (asked.has(topic)) newest.set(topic, { meta, envelope });
       } catch (thrown) {
@@ -247,9 +250,12 @@ export class Backend {
   ): Promise<readonly (string | undefined)[]> {
     checkOptions.call(options);
     const { maxLookupIdentifiers } = this.configuration.limits;
-    const entries = encodeAll("identifiers", tables.identifier, ["identifier", "kind"], identifiers, invalid);
-    const answered = this.#inGroups(GET_INBOX_IDS, entries, maxLookupIdentifiers, options);
-    return ((await answered) as { inboxId?: string }[]).map(({ inboxId }) => inboxId);
+    const write = ({ identifier, kind }: Identifier) =>
+      encode(IdentifierSchema, { identifier, identifierKind: numberOf(IdentifierKind, kind) });
+    const entries = encodeAll("identifiers", write, ["identifier", "kind"], identifiers, invalid);
+    return this.#inGroups(GET_INBOX_IDS, entries, maxLookupIdentifiers, options, (group) => ({
+      requests: group.map((bytes) => decode(IdentifierSchema, bytes)),
+    }));
   }
 
   /**
@@ -264,14 +270,11 @@ export class Backend {
   ): Promise<readonly WalletVerdict[]> {
     checkOptions.call(options);
     const { maxScwSignatures } = this.configuration.limits;
-    const entries = encodeAll(
-      "signatures",
-      tables.walletSignature,
-      ["accountId", "hash", "signature"],
-      signatures,
-      invalid,
-    );
-    return (await this.#inGroups(VERIFY, entries, maxScwSignatures, options)) as WalletVerdict[];
+    const write = (signature: WalletSignature) => encode(WalletSignatureSchema, signature);
+    const entries = encodeAll("signatures", write, ["accountId", "hash", "signature"], signatures, invalid);
+    return this.#inGroups(VERIFY, entries, maxScwSignatures, options, (group) => ({
+      signatures: group.map((bytes) => decode(WalletSignatureSchema, bytes)),
+    }));
   }
 
   /** Returns the number of calls of each RPC, counted over all users of this connection. */
@@ -299,18 +302,27 @@ export class Backend {
     this.#closed.abort();
   }
 
-  #call(rpc: Rpc, value: unknown, { signal }: CallOptions): Promise<unknown> {
+  #call<Request, Response>(
+    rpc: Rpc<Request, Response>,
+    value: NoInfer<Request>,
+    { signal }: CallOptions,
+  ): Promise<Response> {
     return call(this[CONNECTION], rpc, value, { timeoutMs: this.#timeoutMs, signal });
   }
 
   /** Calls an RPC in batches. The RPC must answer each entry of its request at the same index. */
-  async #inGroups(rpc: Rpc, entries: readonly Uint8Array[], count: number, options: CallOptions): Promise<unknown[]> {
+  async #inGroups<Request, Answer>(
+    rpc: Rpc<Request, Answer[]>,
+    entries: readonly Uint8Array[],
+    count: number,
+    options: CallOptions,
+    requestOf: (group: readonly Uint8Array[]) => NoInfer<Request>,
+  ): Promise<Answer[]> {
     const method = rpc.path.slice(rpc.path.lastIndexOf("/") + 1);
-    const responses: unknown[] = [];
+    const responses: Answer[] = [];
     const bytesOf = ({ length }: Uint8Array) => length + PREFIX_BYTES_MAX;
     for (const group of groups(entries, count, this.configuration.limits.maxRequestBytes, bytesOf)) {
-      const answer = await this.#call(rpc, { entries: group }, options).catch(typed(method));
-      const answered = (answer as { responses: unknown[] }).responses;
+      const answered = await this.#call(rpc, requestOf(group), options).catch(typed(method));
       if (answered.length !== group.length) {
         throw new ConclaveError("internal", `${method} failed: the answer is not one entry per entry of the request.`);
       }
@@ -326,7 +338,7 @@ export class Backend {
       const message = `Publish failed: ${what}. Nothing was sent, and a publish is not split: publish fewer envelopes at once.`;
       throw new PublishError("invalid-argument", message, { isRefused: true, reason: "too-large", index });
     };
-    const encoded = encodeAll("envelopes", tables.clientEnvelope, ["kind"], envelopes, (what, cause, index) => {
+    const encoded = encodeAll("envelopes", encodeEnvelope, ["kind"], envelopes, (what, cause, index) => {
       const reason = "malformed-payload";
       return new PublishError("invalid-argument", `Publish failed: ${what}. Nothing was sent.`, {
         isRefused: true,
@@ -359,11 +371,11 @@ function arrayOf<T>(name: string, entries: readonly T[], refuse: Refuse): readon
 }
 
 /** Encodes each entry of an array argument, after checking that it has the `needed` properties. */
-function encodeAll(
+function encodeAll<Entry>(
   name: string,
-  table: Table | Union,
+  write: (entry: Entry) => Uint8Array,
   needed: readonly string[],
-  entries: readonly object[],
+  entries: readonly Entry[],
   refuse: Refuse,
 ): Uint8Array[] {
   return arrayOf(name, entries, refuse).map((entry, index) => {
@@ -371,7 +383,7 @@ function encodeAll(
       const fields = entry as Record<string, unknown> | null | undefined;
       const missing = needed.find((property) => (fields?.[property] ?? undefined) === undefined);
       if (missing !== undefined) throw new TypeError(`its \`${missing}\` is missing`);
-      return encode(table, entry);
+      return write(entry);
     } catch (cause) {
       throw refuse(`\`${name}[${index}]\` is none: ${describeError(cause)}`, cause, index);
     }

@@ -4,20 +4,34 @@
  */
 import type { CallOptions, Connection } from "../transport/connection.js";
 import { limitDelayOf } from "../transport/details.js";
+import type { DescMessage, DescMethod, MessageInitShape, MessageShape } from "../transport/protobuf.js";
 import { delayAfter, isRetryable } from "../transport/retry.js";
 import { CallFailure, localEnd } from "../transport/status.js";
-import { decode, encode, type Table, WireError } from "../transport/wire.js";
+import { decode, encode, pathOf, WireError } from "../transport/wire.js";
 
 const ATTEMPTS_MAX = 5;
 
 /** The maximum encoded size of a topic in a request, including its prefix. */
 export const TOPIC_BYTES_MAX = 40;
 
-/** An RPC's path and message types. */
-export interface Rpc {
+/** A unary RPC: its path, and the codec of its messages. */
+export interface Rpc<Request, Response> {
   readonly path: string;
-  readonly request: Table;
-  readonly response: Table;
+  encode(request: Request): Uint8Array;
+  /** @throws {@link WireError} */
+  decode(bytes: Uint8Array): Response;
+}
+
+/** Describes a method of a generated service. `read` converts its response, and throws a {@link WireError} to refuse it. */
+export function rpcOf<Input extends DescMessage, Output extends DescMessage, Response>(
+  method: Omit<DescMethod, "input" | "output"> & { input: Input; output: Output },
+  read: (response: MessageShape<Output>) => Response,
+): Rpc<MessageInitShape<Input>, Response> {
+  return {
+    path: pathOf(method),
+    encode: (request) => encode(method.input, request),
+    decode: (bytes) => read(decode(method.output, bytes)),
+  };
 }
 
 /**
@@ -25,8 +39,13 @@ export interface Rpc {
  *
  * @throws {@link CallFailure}, or the signal's reason.
  */
-export async function call(connection: Connection, rpc: Rpc, value: unknown, options: CallOptions): Promise<unknown> {
-  const request = encode(rpc.request, value);
+export async function call<Request, Response>(
+  connection: Connection,
+  rpc: Rpc<Request, Response>,
+  value: NoInfer<Request>,
+  options: CallOptions,
+): Promise<Response> {
+  const request = rpc.encode(value);
   for (let attempt = 1; ; attempt += 1) {
     const pause = connection.nextPause();
     try {
@@ -41,14 +60,24 @@ export async function call(connection: Connection, rpc: Rpc, value: unknown, opt
 }
 
 /** Like {@link call}, for a caller that does its own retries. */
-export function callOnce(connection: Connection, rpc: Rpc, value: unknown, options: CallOptions): Promise<unknown> {
-  return send(connection, rpc, encode(rpc.request, value), options);
+export function callOnce<Request, Response>(
+  connection: Connection,
+  rpc: Rpc<Request, Response>,
+  value: NoInfer<Request>,
+  options: CallOptions,
+): Promise<Response> {
+  return send(connection, rpc, rpc.encode(value), options);
 }
 
-async function send(connection: Connection, rpc: Rpc, request: Uint8Array, options: CallOptions): Promise<unknown> {
+async function send<Response>(
+  connection: Connection,
+  rpc: Rpc<never, Response>,
+  request: Uint8Array,
+  options: CallOptions,
+): Promise<Response> {
   const { message } = await connection.unary(rpc.path, request, options);
   try {
-    return decode(rpc.response, message);
+    return rpc.decode(message);
   } catch (cause) {
     if (!(cause instanceof WireError)) throw cause;
     throw new CallFailure(localEnd("internal", `the answer does not decode: ${cause.message}`, cause));

@@ -1,5 +1,6 @@
 /** A deployment may omit a limit from its configuration, or report it as 0. This fills in the defaults (CONF-025, CONF-071). */
 import { ConclaveError } from "../../rules/errors.js";
+import { fieldsOf, safeNumber } from "../transport/wire.js";
 import type { Configuration, Limits } from "./types.js";
 
 const MIB = 1024 * 1024;
@@ -38,9 +39,21 @@ const MLS = { maxGroupMembers: 250, maxInstallationsPerInbox: 10, commitLogEnabl
 const AUTH = { enabled: false, keys: [], audiences: [], issuers: [], requiredScopes: [] };
 const HANDLES = { minNameLength: 3 };
 
-/** Converts a GetConfiguration response, using defaults for missing values. */
-export function configurationOf(answer: unknown): Configuration {
-  const received = answer as Partial<Configuration> & { identifier: string };
+/** What a deployment has published, before the defaults are filled in. */
+export type Published = Partial<Configuration> & Pick<Configuration, "identifier">;
+
+/** Converts a `GetConfigurationResponse`. Its fields have the names of the API's, but some of its numbers are bigints. */
+export const publishedOf = (response: object): Published => plain(response) as Published;
+
+function plain(value: unknown): unknown {
+  if (typeof value === "bigint") return safeNumber(value);
+  if (Array.isArray(value)) return value.map(plain);
+  if (typeof value !== "object" || value === null) return value;
+  return Object.fromEntries(Object.entries(fieldsOf(value)).map(([name, field]) => [name, plain(field)]));
+}
+
+/** Uses defaults for missing values. */
+export function configurationOf(received: Published): Configuration {
   if (received.identifier === "") {
     throw new ConclaveError("internal", "The deployment has no identifier: what answers here is no backend.");
   }

@@ -1,9 +1,10 @@
 /** A gRPC status alone does not tell a caller what to do. This turns a failed call into a typed error with advice (API-224, API-284). */
 import { ConclaveError, type ErrorCode, PublishError, type PublishErrorReason } from "../../rules/errors.js";
 import { detailOf } from "../transport/details.js";
+import { PublishError_Reason, PublishErrorSchema } from "../transport/protobuf.js";
 import { isRetryable } from "../transport/retry.js";
 import { type CallFailure, type Code, describe, type End } from "../transport/status.js";
-import * as tables from "./tables.js";
+import { nameOf } from "../transport/wire.js";
 
 /** The advice when the status did not come from the deployment, whatever its code. */
 const NO_ANSWER_ADVICE =
@@ -68,15 +69,13 @@ function messageOf(method: string, end: End, advice: string | undefined): string
 
 interface Refusal {
   readonly reason: PublishErrorReason;
-  readonly index?: number;
+  readonly index: number | undefined;
 }
 
 /** Returns the `PublishError` in a status's details, if there is one and it decodes. */
 function refusalOf(end: End): Refusal | undefined {
-  const read = detailOf<{ reason: PublishErrorReason | number; index?: number }>(
-    end,
-    "xmtp.backend.v1.PublishError",
-    tables.publishError,
-  );
-  return read && { ...read, reason: typeof read.reason === "number" ? "unspecified" : read.reason };
+  const detail = detailOf(end, PublishErrorSchema);
+  if (detail === undefined) return undefined;
+  const reason = nameOf(PublishError_Reason, detail.reason);
+  return { reason: typeof reason === "number" ? "unspecified" : reason, index: detail.index };
 }

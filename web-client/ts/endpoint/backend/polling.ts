@@ -5,11 +5,10 @@
 import { delayAfter } from "../transport/retry.js";
 import type { Attempt } from "./attempt.js";
 import { groups, type Rpc } from "./calls.js";
+import { cursorToWire, topicToWire } from "./envelopes.js";
 import { type AskPage, Query } from "./query.js";
 import { QUERY, QUERY_NEWEST } from "./rpcs.js";
 import { isKeyPackageTopic } from "./topics.js";
-import type { StoredEnvelope } from "./types.js";
-import { decode, encode } from "../transport/wire.js";
 
 /** The longest wait between rounds, before jitter, in milliseconds. The wait starts at 100 ms and doubles while nothing is new. */
 const IDLE_DELAY_MS_MAX = 2_000;
@@ -57,7 +56,7 @@ export class Poller {
     const cursors = new Map(
       all.filter(({ topic }) => !isKeyPackageTopic(topic)).map(({ topic, after }) => [topic, after]),
     );
-    const ask: AskPage = (queries, limit) => this.#call(QUERY, { queries, limit });
+    const ask: AskPage = (queries, limit) => this.#call(QUERY, { queries: queries.map(cursorToWire), limit });
     let hasNewEnvelopes = false;
     for await (const page of new Query(cursors, limits, {}, ask).pages()) {
       hasNewEnvelopes = true;
@@ -71,10 +70,7 @@ export class Poller {
     const fitting = Math.floor(limits.maxResponseBytes / (limits.maxEnvelopeBytes + ENTRY_BYTES_MAX));
     const count = Math.min(limits.maxNewestFullTopics, fitting);
     for (const topics of groups(keyPackages, count, limits.maxRequestBytes, () => ENTRY_BYTES_MAX)) {
-      const { results } = await this.#call<{ results: StoredEnvelope[] }>(QUERY_NEWEST, {
-        topics,
-        includeFullEnvelope: true,
-      });
+      const results = await this.#call(QUERY_NEWEST, { topics: topics.map(topicToWire), includeFullEnvelope: true });
       attempt.deliver(
         results.map(({ meta, envelope }) => ({ meta, envelope })),
         this.#bytes,
@@ -86,12 +82,12 @@ export class Poller {
     return hasNewEnvelopes;
   }
 
-  async #call<Result>(rpc: Rpc, request: unknown): Promise<Result> {
+  async #call<Request, Response>(rpc: Rpc<Request, Response>, request: NoInfer<Request>): Promise<Response> {
     const { connection, signal } = this.#attempt;
     await this.#attempt.room();
     const options = { signal, timeoutMs: QUERY_TIMEOUT_MS };
-    const { message, routerInstance } = await connection.unary(rpc.path, encode(rpc.request, request), options);
-    const result = decode(rpc.response, message) as Result;
+    const { message, routerInstance } = await connection.unary(rpc.path, rpc.encode(request), options);
+    const result = rpc.decode(message);
     // A stream breaks when the backend is restored. Polling has only this header to notice it, and a proxy may strip it.
     if (routerInstance === undefined || routerInstance !== this.#instance) await this.#attempt.confirm();
     this.#instance = routerInstance;

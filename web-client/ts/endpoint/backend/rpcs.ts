@@ -1,25 +1,27 @@
-/** There are no generated gRPC stubs. Instead, this lists the path and the message tables of each unary RPC, for `call` in `calls.ts`. */
-import type { Rpc } from "./calls.js";
-import * as tables from "./tables.js";
+/** Several parts of the client call the same RPCs of the Backend API. This lists them, each with the conversion of its response. */
+import { ConfigurationService, IdentityService, PublishService, QueryService } from "../transport/protobuf.js";
+import { fieldsOf } from "../transport/wire.js";
+import { rpcOf } from "./calls.js";
+import { publishedOf } from "./configuration.js";
+import { metaOf, storedOf, topicOf } from "./envelopes.js";
 
-const rpc = (service: string, method: string, request: Rpc["request"], response: Rpc["response"]): Rpc => ({
-  path: `/xmtp.backend.v1.${service}/${method}`,
-  request,
-  response,
-});
-export const GET_CONFIGURATION = rpc(
-  "ConfigurationService",
-  "GetConfiguration",
-  tables.getConfigurationRequest,
-  tables.getConfigurationResponse,
+export const GET_CONFIGURATION = rpcOf(ConfigurationService.method.getConfiguration, publishedOf);
+
+export const PUBLISH = rpcOf(PublishService.method.publish, ({ envelopeMetas }) => envelopeMetas.map(metaOf));
+
+export const QUERY = rpcOf(QueryService.method.query, ({ envelopes, continuation }) => ({
+  envelopes: envelopes.map(storedOf),
+  hasMore: continuation?.hasMore ?? false,
+}));
+
+export const QUERY_NEWEST = rpcOf(QueryService.method.queryNewest, ({ results }) =>
+  results.map((result) => ({ topic: topicOf(result.topic), ...storedOf(result) })),
 );
-export const PUBLISH = rpc("PublishService", "Publish", tables.listRequest, tables.publishResponse);
-export const QUERY = rpc("QueryService", "Query", tables.queryRequest, tables.queryResponse);
-export const QUERY_NEWEST = rpc("QueryService", "QueryNewest", tables.queryNewestRequest, tables.queryNewestResponse);
-export const GET_INBOX_IDS = rpc("IdentityService", "GetInboxIds", tables.listRequest, tables.getInboxIdsResponse);
-export const VERIFY = rpc(
-  "IdentityService",
-  "VerifySmartContractWalletSignatures",
-  tables.listRequest,
-  tables.verifyResponse,
+
+export const GET_INBOX_IDS = rpcOf(IdentityService.method.getInboxIds, ({ responses }) =>
+  responses.map(({ inboxId }) => inboxId),
+);
+
+export const VERIFY = rpcOf(IdentityService.method.verifySmartContractWalletSignatures, ({ responses }) =>
+  responses.map(fieldsOf),
 );

@@ -2,10 +2,10 @@
  * When the answer to a publish is lost, the caller does not know whether its envelopes were stored. This reads their topics to find
  * out (API-224, API-290).
  */
-import { clientEnvelope } from "./tables.js";
+import { hexOf } from "../../rules/util/hex.js";
+import { encodeEnvelope } from "./envelopes.js";
 import { isKeyPackageTopic, isSignedGroupTopic, topics } from "./topics.js";
 import type { Envelope, Settlement, StoredEnvelope, Topic } from "./types.js";
-import { encode, hexOf } from "../transport/wire.js";
 
 /** The reads that `settle` needs. */
 export interface Reads {
@@ -41,9 +41,9 @@ function keyOf(envelope: Envelope): string | undefined {
   try {
     // The backend drops the signature of a message whose group has a 16-byte id.
     const isDropped = envelope.kind === "group-message" && !isSignedGroupTopic(topics.of(envelope) ?? "");
-    return hexOf(encode(clientEnvelope, isDropped ? { ...envelope, signature: undefined } : envelope));
+    return hexOf(encodeEnvelope(isDropped ? { ...envelope, signature: new Uint8Array() } : envelope));
   } catch {
-    // Expected: the error of `encode` for a part that it does not know.
+    // Expected: the error of `encodeEnvelope` for a part that it does not know.
     return undefined;
   }
 }

@@ -5,16 +5,17 @@
  * There are two kinds. Subscribe runs over a WebSocket, and *updates* change its topics while it is open. SubscribeStatic runs over a
  * response body, and must be opened again for a new topic.
  */
+import { type CatchupTarget, SubscriptionService } from "../transport/protobuf.js";
 import { CallFailure, localEnd } from "../transport/status.js";
 import { REOPEN, SILENCE_DEFAULT_MS, type Stream } from "../transport/stream.js";
 import { startTimer } from "../time/timer.js";
 import type { Attempt } from "./attempt.js";
-import * as tables from "./tables.js";
-import type { StoredEnvelope, Topic, TopicCursor } from "./types.js";
-import { decode, encode } from "../transport/wire.js";
+import { cursorToWire, storedOf, topicOf, topicToWire } from "./envelopes.js";
+import type { Topic } from "./types.js";
+import { decode, encode, pathOf } from "../transport/wire.js";
 
-export const SUBSCRIBE = "/xmtp.backend.v1.SubscriptionService/Subscribe";
-const SUBSCRIBE_STATIC = "/xmtp.backend.v1.SubscriptionService/SubscribeStatic";
+const { subscribe, subscribeStatic } = SubscriptionService.method;
+export const SUBSCRIBE = pathOf(subscribe);
 /** A stream is given up after this many missing keepalives. */
 const KEEPALIVES_MISSED_MAX = 3;
 /** Milliseconds to wait for the first frame of a body. A proxy that buffers whole responses never sends it. */
@@ -26,18 +27,11 @@ const FIRST_ANSWER_MS = 20_000;
 /** A stream's transport: a WebSocket or a response body. */
 export type StreamKind = "socket" | "body";
 
-type Frame =
-  | { kind: "started"; keepaliveIntervalMs: number; targets?: Target[] }
-  | { kind: "applied"; id: bigint; targets: Target[] }
-  | { kind: "messages"; envelopes: StoredEnvelope[] }
-  | { kind: "ping" | "pong"; nonce: bigint }
-  | { kind: "keepalive" };
-
-/** The newest sequence id of a topic when the stream registered it. A reader that reaches it has caught up. */
-interface Target {
-  topic: Topic;
-  through: bigint;
-}
+/** `through` is the newest sequence id of a topic when the stream registered it. A reader that reaches it has caught up. */
+const targetOf = ({ topic, throughSequenceId }: CatchupTarget) => ({
+  topic: topicOf(topic),
+  through: throughSequenceId,
+});
 
 /** The kinds of stream that may get through and can carry all topics, best first. */
 export function usableStreams({ connection, interest, limits }: Attempt): StreamKind[] {
@@ -68,7 +62,7 @@ export async function readStream(attempt: Attempt, kind: StreamKind): Promise<vo
   const update = isSocket ? updateSender(attempt, stream) : () => void (interest.hasUnread && attempt.restart());
   attempt.onChange = update;
   update();
-  const probe = isSocket ? encode(tables.subscribeRequest, { kind: "ping", nonce: 1n }) : undefined;
+  const probe = isSocket ? encode(subscribe.input, { request: { case: "ping", value: { nonce: 1n } } }) : undefined;
   let silenceMs = SILENCE_DEFAULT_MS;
   for (let isFirst = true; ; isFirst = false) {
     await attempt.room();
@@ -78,32 +72,33 @@ export async function readStream(attempt: Attempt, kind: StreamKind): Promise<vo
       if (arrival.end === REOPEN) return;
       throw new CallFailure(arrival.end);
     }
-    const frame = decode(isSocket ? tables.subscribeResponse : tables.subscribeStaticResponse, arrival.message) as
-      | Frame
-      | undefined;
-    if (isFirst && frame?.kind !== "started")
+    const { case: frame, value } = decode(
+      isSocket ? subscribe.output : subscribeStatic.output,
+      arrival.message,
+    ).response;
+    if (isFirst && frame !== "started")
       throw new CallFailure(localEnd("internal", "the stream did not begin with Started"));
-    switch (frame?.kind) {
+    switch (frame) {
       case "started": {
-        silenceMs = frame.keepaliveIntervalMs * KEEPALIVES_MISSED_MAX || SILENCE_DEFAULT_MS;
+        silenceMs = value.keepaliveIntervalMs * KEEPALIVES_MISSED_MAX || SILENCE_DEFAULT_MS;
         stream.expect(isSocket ? Math.min(silenceMs, FIRST_ANSWER_MS) : silenceMs, probe);
         await attempt.confirm(stream.calls?.routerInstance);
-        interest.setTargets(frame.targets ?? []);
+        interest.setTargets("targets" in value ? value.targets.map(targetOf) : []);
         attempt.deliver([], 0);
         break;
       }
       case "applied":
         attempt.answered();
         stream.expect(silenceMs, probe);
-        interest.applied(frame.id, frame.targets);
+        interest.applied(value.id, value.addedTargets.map(targetOf));
         attempt.deliver([], 0);
         update();
         break;
       case "messages":
-        attempt.deliver(frame.envelopes, arrival.message.length);
+        attempt.deliver(value.envelopes.map(storedOf), arrival.message.length);
         break;
       case "ping":
-        stream.send(encode(tables.subscribeRequest, { kind: "pong", nonce: frame.nonce }));
+        stream.send(encode(subscribe.input, { request: { case: "pong", value: { nonce: value.nonce } } }));
         break;
       case "pong":
         stream.probeAnswered();
@@ -114,11 +109,15 @@ export async function readStream(attempt: Attempt, kind: StreamKind): Promise<vo
 }
 
 /** Opens a stream that closes with the attempt. Only a body uses `topics`; a socket learns its topics from updates. */
-function open({ connection, signal }: Attempt, kind: StreamKind, topics: readonly TopicCursor[]): Stream {
+function open(
+  { connection, signal }: Attempt,
+  kind: StreamKind,
+  topics: readonly { topic: Topic; after: bigint }[],
+): Stream {
   const stream =
     kind === "socket"
       ? connection.openDuplex(SUBSCRIBE)
-      : connection.open(SUBSCRIBE_STATIC, encode(tables.subscribeStaticRequest, { topics }));
+      : connection.open(pathOf(subscribeStatic), encode(subscribeStatic.input, { topics: topics.map(cursorToWire) }));
   if (kind === "body") stream.expect(BODY_START_MS);
   signal.addEventListener("abort", () => stream.close());
   return stream;
@@ -136,7 +135,8 @@ function updateSender(attempt: Attempt, stream: Stream): () => void {
     const update = interest.nextUpdate(limits.maxUpdateAdds, limits.maxUpdateRemoves);
     if (update === undefined) return;
     sent += 1;
-    stream.send(encode(tables.subscribeRequest, { kind: "update", ...update }));
+    const value = { id: update.id, adds: update.adds.map(cursorToWire), removes: update.removes.map(topicToWire) };
+    stream.send(encode(subscribe.input, { request: { case: "update", value } }));
   };
   return () => {
     if (isScheduled) return;

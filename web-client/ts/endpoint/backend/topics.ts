@@ -3,10 +3,11 @@
  * those names. A name is one kind byte and an identifier, such as a group's id (TOPIC-001).
  */
 import { ConclaveError } from "../../rules/errors.js";
+import { bytesOfHex, hexOf } from "../../rules/util/hex.js";
 import { isBytes } from "../../rules/util/kinds.js";
-import { commitLogEntryGroup } from "./tables.js";
+import { PlaintextCommitLogEntrySchema } from "../transport/protobuf.js";
+import { decode } from "../transport/wire.js";
 import type { Envelope, Topic, TopicInput, Topics } from "./types.js";
-import { bytesOfHex, decode, hexOf } from "../transport/wire.js";
 
 /** The identifier's possible lengths, indexed by kind byte. */
 const IDENTIFIER_BYTES = [[16, 32], [32], [32], [32], [16, 32]];
@@ -108,7 +109,7 @@ function topicOfEnvelope(envelope: Envelope): Topic | undefined {
       case "identity-update":
         return topics.identityUpdates(envelope.inboxId);
       case "commit-log-entry": {
-        const { groupId } = decode(commitLogEntryGroup, envelope.entry) as { groupId: Uint8Array };
+        const { groupId } = decode(PlaintextCommitLogEntrySchema, envelope.entry);
         return groupId.length === SIGNING_KEY_BYTES ? undefined : topics.commitLog(groupId);
       }
       case "sealed-commit-log-entry":

@@ -5,8 +5,7 @@
  */
 import { errorFields } from "../../rules/log/line.js";
 import { settlementOf } from "../../rules/util/settlement.js";
-import { callOnce } from "../backend/calls.js";
-import { GET_CONFIGURATION } from "../backend/rpcs.js";
+import { callOnce, rpcOf } from "../backend/calls.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { PlatformHost } from "../host/host.js";
 import { withDeadline } from "../time/timer.js";
@@ -14,12 +13,15 @@ import { baseAddress } from "../transport/address.js";
 import { type CallOptions, Connection } from "../transport/connection.js";
 import type { Credential } from "../transport/credential.js";
 import type { HttpOptions } from "../transport/http_options.js";
+import { ConfigurationService, RegistryService } from "../transport/protobuf.js";
 import { credentialCodeOf, isRetryable } from "../transport/retry.js";
 import { CallFailure, explain, unexpectedEnd } from "../transport/status.js";
+import { textOf } from "../transport/wire.js";
 import { abortable } from "../../rules/util/abort.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 
-const GET_SIGNER = "/conclave.registry.v1.RegistryService/GetSigner";
+const GET_SIGNER = rpcOf(RegistryService.method.getSigner, ({ publicJwk }) => textOf(publicJwk));
+const GET_IDENTIFIER = rpcOf(ConfigurationService.method.getConfiguration, ({ identifier }) => identifier);
 
 /** How long opening waits for an optional response before it continues offline. */
 export const OFFLINE_AFTER_MS = 2_000;
@@ -119,7 +121,7 @@ export async function askForRegistryKey(connection: Connection): Promise<string 
   // Unlike `timeoutMs`, a signal also limits the wait for a credential.
   try {
     return await withDeadline({ ms: OFFLINE_AFTER_MS }, undefined, (signal) =>
-      askForText(connection, GET_SIGNER, { signal }),
+      callOnce(connection, GET_SIGNER, {}, { signal }),
     );
   } catch (thrown) {
     const error = openError(connection, thrown);
@@ -130,18 +132,7 @@ export async function askForRegistryKey(connection: Connection): Promise<string 
 
 /** Returns the identifier that the deployment publishes. Throws a {@link CallFailure}. */
 export function askForIdentifier(connection: Connection, options: CallOptions = {}): Promise<string> {
-  return askForText(connection, GET_CONFIGURATION.path, { isPublic: true, ...options });
-}
-
-/** Calls an RPC with an empty request, and returns field 1 of the response. */
-async function askForText(connection: Connection, path: string, options: CallOptions): Promise<string> {
-  const answer = await callOnce(
-    connection,
-    { path, request: { fields: {} }, response: { fields: { text: [1, "string"] } } },
-    {},
-    options,
-  );
-  return (answer as { text: string }).text;
+  return callOnce(connection, GET_IDENTIFIER, {}, { isPublic: true, ...options });
 }
 
 /** Converts the failure of a call during opening. */

@@ -2,20 +2,17 @@
  * Several people can use one browser, and each needs her own store. For an endpoint that is opened without a name, this finds out who
  * is logged in (decision 0065).
  */
-import { callOnce } from "../backend/calls.js";
+import { callOnce, rpcOf } from "../backend/calls.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import { withDeadline } from "../time/timer.js";
 import type { Connection } from "../transport/connection.js";
+import { RegistryService } from "../transport/protobuf.js";
 import type { UserAddress } from "../../rules/types.js";
 import { OFFLINE_AFTER_MS, openError } from "./deployment.js";
 import { principalOf } from "../../rules/users/principal.js";
 import { userIdOf } from "../../rules/addresses.js";
 
-const GET_CALLER = {
-  path: "/conclave.registry.v1.RegistryService/GetCaller",
-  request: { fields: {} },
-  response: { fields: { userId: [1, "string", "optional"], hasUsers: [2, "bool"] } },
-} as const;
+const GET_CALLER = rpcOf(RegistryService.method.getCaller, (caller) => caller);
 
 /** The person who is logged in. The agent of each of her browsers is called a *device*. */
 export interface Login {
@@ -54,10 +51,10 @@ export async function findLogin(connection: Connection, user: unknown, signal?: 
 }
 
 async function askForLogin(connection: Connection, signal: AbortSignal | undefined): Promise<Login> {
-  const { userId, hasUsers } = (await callOnce(connection, GET_CALLER, {}, { signal }).catch((thrown: unknown) => {
+  const { userId, hasUsers } = await callOnce(connection, GET_CALLER, {}, { signal }).catch((thrown: unknown) => {
     signal?.throwIfAborted();
     throw openError(connection, thrown);
-  })) as { userId?: string; hasUsers?: boolean };
+  });
   if (userId !== undefined) return loginOf(`user:${userId}`);
   const reason = hasUsers ? "the caller is not logged in as a user" : "this deployment has no users";
   throw new ConclaveError("no-user", `there is no \`name\`, and ${reason}`);

@@ -5,6 +5,7 @@
  */
 import { askForIdentifier } from "../deployment/deployment.js";
 import { callOnce, type Rpc } from "../backend/calls.js";
+import type { Published } from "../backend/configuration.js";
 import { GET_CONFIGURATION } from "../backend/rpcs.js";
 import { SUBSCRIBE } from "../backend/streaming.js";
 import type { LimitEvent } from "../../rules/events.js";
@@ -47,7 +48,7 @@ export class CoreTransport {
   readonly retired = this.#proofs.retired;
   /** The calls that `connect_early` has begun, for the feed to pick up. */
   readonly #early: EarlyAnswers = new Map();
-  #earlyConfiguration: Promise<unknown> | undefined;
+  #earlyConfiguration: Promise<Published | undefined> | undefined;
   readonly #closed = new AbortController();
   readonly #limitWaits: LimitWaits;
   #routerInstance: string | undefined;
@@ -76,7 +77,7 @@ export class CoreTransport {
   connect_early(): void {
     const { signal } = this.#closed;
     // Expected: a `CallFailure`, which the connection has logged. The feed then asks again.
-    const ask = (rpc: Rpc, isPublic: boolean) =>
+    const ask = <Response>(rpc: Rpc<object, Response>, isPublic: boolean) =>
       callOnce(this.connection, rpc, {}, { isPublic, signal }).catch(() => undefined);
     this.#earlyConfiguration = ask(GET_CONFIGURATION, true);
     this.#early.set(GET_CONFIGURATION, this.#earlyConfiguration).set(GET_INSTANCE, ask(GET_INSTANCE, false));
@@ -126,7 +127,7 @@ export class CoreTransport {
   }
 
   async #identifier(): Promise<string> {
-    const early = this.#earlyConfiguration as Promise<{ identifier: string } | undefined> | undefined;
+    const early = this.#earlyConfiguration;
     this.#earlyConfiguration = undefined;
     return (await early)?.identifier ?? askForIdentifier(this.connection, { signal: this.#closed.signal });
   }

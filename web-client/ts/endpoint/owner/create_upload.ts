@@ -2,17 +2,17 @@
  * An upload needs the deployment's permission, and the request for it must be signed by the agent. Only the tab that runs the engine can
  * sign, so this asks from there. `files/files.ts` then sends the file from the calling tab.
  */
-import { callOnce } from "../backend/calls.js";
+import { callOnce, rpcOf } from "../backend/calls.js";
 import { ConclaveError } from "../../rules/errors.js";
+import { bytesOfHex } from "../../rules/util/hex.js";
 import type { Connection } from "../transport/connection.js";
+import { AttachmentService } from "../transport/protobuf.js";
 import { credentialCodeOf } from "../transport/retry.js";
 import { explain, unexpectedEnd } from "../transport/status.js";
 
-const CREATE_UPLOAD = {
-  path: "/xmtp.backend.v1.AttachmentService/CreateUpload",
-  request: { fields: { contentDigest: [1, "bytes"], contentLength: [2, "safe"] } },
-  response: { fields: { headers: [3, { fields: { name: [1, "string"], value: [2, "string"] } }, "repeated"] } },
-} as const;
+const CREATE_UPLOAD = rpcOf(AttachmentService.method.createUpload, ({ headers }) =>
+  Object.fromEntries(headers.map(({ name, value }) => [name, value])),
+);
 
 /** Somebody waits for the upload, so waiting longer for limits, in all, is an error. */
 const LIMIT_WAIT_MS_MAX = 10_000;
@@ -40,14 +40,12 @@ export async function createUpload(
   contentLength: number,
   signal: AbortSignal | undefined,
 ): Promise<Record<string, string>> {
-  const contentDigest = Uint8Array.from(digest.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
+  const request = { contentDigest: bytesOfHex(digest), contentLength: BigInt(contentLength) };
   try {
     const beganMs = performance.now();
     const onLimit = (category: string, delayMs: number) =>
       refuseLongWait(category, delayMs, performance.now() - beganMs);
-    const answer = await callOnce(connection, CREATE_UPLOAD, { contentDigest, contentLength }, { signal, onLimit });
-    const { headers } = answer as { headers: { name: string; value: string }[] };
-    return Object.fromEntries(headers.map(({ name, value }) => [name, value]));
+    return await callOnce(connection, CREATE_UPLOAD, request, { signal, onLimit });
   } catch (cause) {
     if (cause instanceof ConclaveError) throw cause;
     const end = unexpectedEnd(cause);

@@ -3,24 +3,20 @@
  * this asks it. The answers are not verified here: a send looks the name up again, and verifies and pins its key.
  */
 import { type GeneralJws, payloadOf } from "../../rules/evidence/certified.js";
-import { callOnce } from "../backend/calls.js";
+import { callOnce, rpcOf } from "../backend/calls.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { Connection } from "../transport/connection.js";
+import { RegistryService } from "../transport/protobuf.js";
 import { credentialCodeOf } from "../transport/retry.js";
 import { explain, unexpectedEnd } from "../transport/status.js";
+import { textOf } from "../transport/wire.js";
 import type { AgentAddress } from "../../rules/types.js";
 
-const LIST = {
-  path: "/conclave.registry.v1.RegistryService/List",
-  request: { fields: { after: [1, "string", "optional"] } },
-  response: { fields: { cards: [1, "string", "repeated"], hasMore: [2, "bool"] } },
-} as const;
-
-const LOOKUP_USER = {
-  path: "/conclave.registry.v1.RegistryService/LookupUser",
-  request: { fields: { agentName: [3, "string"] } },
-  response: { fields: { userId: [1, "string"] } },
-} as const;
+const LIST = rpcOf(RegistryService.method.list, ({ agentCards, hasMore }) => ({
+  cards: agentCards.map(textOf),
+  hasMore,
+}));
+const LOOKUP_USER = rpcOf(RegistryService.method.lookupUser, ({ userId }) => userId ?? "");
 
 /** Returns the unverified id of a device's user; an empty text for any other agent. */
 export async function askForUserId(
@@ -28,8 +24,8 @@ export async function askForUserId(
   agent: string,
   signal: AbortSignal | undefined,
 ): Promise<string> {
-  const answer = await callOnce(connection, LOOKUP_USER, { agentName: agent.slice("agent:".length) }, { signal });
-  return (answer as { userId: string }).userId;
+  const by = { case: "agentName", value: agent.slice("agent:".length) } as const;
+  return callOnce(connection, LOOKUP_USER, { by }, { signal });
 }
 
 export interface AgentPage {
@@ -45,10 +41,7 @@ export async function listAgents(
   signal: AbortSignal | undefined,
 ): Promise<AgentPage> {
   try {
-    const page = (await callOnce(connection, LIST, after === "" ? {} : { after }, { signal })) as {
-      cards: string[];
-      hasMore: boolean;
-    };
+    const page = await callOnce(connection, LIST, after === "" ? {} : { afterAgentId: after }, { signal });
     const cards = page.cards.map(
       (card) => payloadOf(JSON.parse(card) as GeneralJws) as { agentId: string; agentName: string },
     );

@@ -6,17 +6,19 @@
  * Second, a topic whose queue is full leaves the subscription until the engine has emptied that queue, so a flood waits on the server
  * (backpressure).
  */
-import { callOnce, groups, TOPIC_BYTES_MAX, type Rpc } from "../backend/calls.js";
+import { callOnce, groups, TOPIC_BYTES_MAX, type Rpc, rpcOf } from "../backend/calls.js";
 import { configurationOf } from "../backend/configuration.js";
+import { topicToWire } from "../backend/envelopes.js";
 import { Interest } from "../backend/interest.js";
 import { GET_CONFIGURATION, QUERY_NEWEST } from "../backend/rpcs.js";
 import { type Consumer, type Received, TopicReader } from "../backend/topic_reader.js";
-import type { Limits, StoredEnvelope, Topic } from "../backend/types.js";
-import { hexOf } from "../transport/wire.js";
+import type { Limits, Topic } from "../backend/types.js";
 import type { CallOptions, Connection } from "../transport/connection.js";
+import { RouterService } from "../transport/protobuf.js";
 import { isRetryable } from "../transport/retry.js";
 import { explain } from "../transport/status.js";
 import { abortable } from "../../rules/util/abort.js";
+import { hexOf } from "../../rules/util/hex.js";
 import { nextTask } from "../time/yield.js";
 import { Backlog, type FeedEnvelope } from "./backlog.js";
 
@@ -26,14 +28,10 @@ const QUIET_FAILURES_MAX = 3;
 /** After this many envelopes the reader yields. Otherwise the page's timers would wait until all queued frames are decoded. */
 const ENVELOPES_PER_TASK = 128;
 
-export const GET_INSTANCE: Rpc = {
-  path: "/conclave.router.v1.RouterService/GetInstance",
-  request: { fields: {} },
-  response: { fields: { instance: [1, "string"] } },
-};
+export const GET_INSTANCE = rpcOf(RouterService.method.getInstance, ({ routerInstanceId }) => routerInstanceId);
 
 /** Calls that were begun before they were needed. A failed one resolves with `undefined`. */
-export type EarlyAnswers = Map<Rpc, Promise<unknown>>;
+export type EarlyAnswers = Map<Rpc<never, unknown>, Promise<unknown>>;
 
 /** What a feed reports. Nothing follows `refused`. */
 export type FeedEvent =
@@ -140,11 +138,10 @@ export class Feed {
     const instance = this.#instance;
     const { maxNewestMetadataTopics, maxRequestBytes } = await this.#readLimits(signal);
     for (const group of groups(topics.map(hexOf), maxNewestMetadataTopics, maxRequestBytes, () => TOPIC_BYTES_MAX)) {
-      const answer = await callOnce(this.#connection, QUERY_NEWEST, { topics: group }, { signal });
+      const newest = await callOnce(this.#connection, QUERY_NEWEST, { topics: group.map(topicToWire) }, { signal });
       // The stream of a new instance has learned its own heads meanwhile.
       if (instance !== this.#instance) return;
-      for (const { meta } of (answer as { results: StoredEnvelope[] }).results)
-        this.#interest.sawNewest(meta.topic, meta.sequenceId);
+      for (const { meta } of newest) this.#interest.sawNewest(meta.topic, meta.sequenceId);
     }
   }
 
@@ -175,7 +172,7 @@ export class Feed {
 
   /** Asks for the Router's instance, unless the stream has `named` it. Returns whether it has changed. */
   async #readInstance(signal: AbortSignal, named?: string): Promise<boolean> {
-    const instance = named ?? ((await this.#ask(GET_INSTANCE, { signal })) as { instance: string }).instance;
+    const instance = named ?? (await this.#ask(GET_INSTANCE, { signal }));
     signal.throwIfAborted();
     if (instance === "") throw new Error("the deployment names no Router instance");
     if (instance === this.#instance) return false;
@@ -185,8 +182,8 @@ export class Feed {
     return true;
   }
 
-  async #ask(rpc: Rpc, options: CallOptions): Promise<unknown> {
-    const early = this.#early.get(rpc);
+  async #ask<Response>(rpc: Rpc<object, Response>, options: CallOptions): Promise<Response> {
+    const early = this.#early.get(rpc) as Promise<Response | undefined> | undefined;
     this.#early.delete(rpc);
     return (early && (await abortable(early, options.signal))) ?? callOnce(this.#connection, rpc, {}, options);
   }

@@ -8,18 +8,15 @@ import type { ListedDevice } from "../../rules/users/device_list.js";
 import { linkedController } from "../../rules/util/abort.js";
 import { Deferred } from "../../rules/util/deferred.js";
 import { DAY_MS } from "../../rules/util/time.js";
-import { callOnce } from "../backend/calls.js";
-import { devicesIn, USER, type WireUser } from "../backend/user.js";
+import { callOnce, rpcOf } from "../backend/calls.js";
+import { devicesIn } from "../backend/user.js";
 import { sleep } from "../time/timer.js";
 import type { Connection } from "../transport/connection.js";
+import { RegistryService } from "../transport/protobuf.js";
 import { delayAfter } from "../transport/retry.js";
 import { explain, unexpectedEnd } from "../transport/status.js";
 
-const REPORT_OPENED = {
-  path: "/conclave.registry.v1.RegistryService/ReportOpened",
-  request: { fields: {} },
-  response: USER,
-} as const;
+const REPORT_OPENED = rpcOf(RegistryService.method.reportOpened, devicesIn);
 
 /** The longest pause after a report that failed. Until one succeeds, a device that had dropped out gets no posts. */
 const RETRY_MS_MAX = 60_000;
@@ -53,7 +50,7 @@ export class OpenedReports {
       const wait = linkedController(signal);
       this.#wait = wait;
       try {
-        const devices = devicesIn((await callOnce(connection, REPORT_OPENED, {}, { signal })) as WireUser);
+        const devices = await callOnce(connection, REPORT_OPENED, {}, { signal });
         first.resolve(devices);
         this.#latest = Promise.resolve(devices);
         failures = 0;

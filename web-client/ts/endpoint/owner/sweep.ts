@@ -6,11 +6,11 @@
 import type { Handle } from "../../conclave_web_client.js";
 import { unreadUpTo } from "../../rules/object/sweep.js";
 import { fromBase64url } from "../../rules/util/base64url.js";
+import { hexOf } from "../../rules/util/hex.js";
 import { callOnce } from "../backend/calls.js";
+import { topicToWire } from "../backend/envelopes.js";
 import { QUERY_NEWEST } from "../backend/rpcs.js";
-import type { StoredEnvelope } from "../backend/types.js";
 import type { Connection } from "../transport/connection.js";
-import { hexOf } from "../transport/wire.js";
 import type { PushReconciler } from "./push/reconciler.js";
 
 /** The deployment adds 2,000 subscriptions a minute, and a call for push waits at most half a minute. */
@@ -29,9 +29,9 @@ export async function sweep({ handle, push, connection }: Parts, after: string):
   // The subscriptions come first, so each envelope is either found here or causes a webhook.
   const { topics, next } = await push.renew(after, () => handle.sweep_page(after, TOPICS));
   const byHex = new Map(topics.map((read) => [hexOf(fromBase64url(read.topic)), read]));
-  const request = { topics: [...byHex.keys()], includeFullEnvelope: false };
-  const answer = byHex.size > 0 && (await callOnce(connection, QUERY_NEWEST, request, { timeoutMs: QUERY_MS_MAX }));
-  const metas = new Map((answer as { results?: StoredEnvelope[] }).results?.map(({ meta }) => [meta.topic, meta]));
+  const request = { topics: [...byHex.keys()].map(topicToWire), includeFullEnvelope: false };
+  const newest = byHex.size > 0 ? await callOnce(connection, QUERY_NEWEST, request, { timeoutMs: QUERY_MS_MAX }) : [];
+  const metas = new Map(newest.map(({ meta }) => [meta.topic, meta]));
   const marking = [...byHex].map(([hex, read]) => {
     const meta = metas.get(hex);
     const storedMs = Number((meta?.serverNs ?? 0n) / 1_000_000n) - connection.clockOffsetMs;

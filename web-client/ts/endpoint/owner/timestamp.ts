@@ -2,15 +2,12 @@
  * An exporter could give its file any date, so the Registry signs the file's hash with its own time. This asks for that signature.
  * `../history/ending.ts` puts it into the file.
  */
-import { callOnce } from "../backend/calls.js";
+import { callOnce, rpcOf } from "../backend/calls.js";
 import type { Connection } from "../transport/connection.js";
+import { RegistryService } from "../transport/protobuf.js";
 import { fromBase64url, toBase64url } from "../../rules/util/base64url.js";
 
-const TIMESTAMP = {
-  path: "/conclave.registry.v1.RegistryService/Timestamp",
-  request: { fields: { sha256: [1, "bytes"] } },
-  response: { fields: { time: [1, "string"], signature: [2, "bytes"], rotations: [3, "bytes"] } },
-} as const;
+const TIMESTAMP = rpcOf(RegistryService.method.timestamp, (stamp) => stamp);
 
 /** Asks the Registry for the timestamp of a hash in base64url. Returns the export's last line, if `isTrusted` accepts it. */
 export async function fetchTimestamp(
@@ -19,8 +16,8 @@ export async function fetchTimestamp(
   isTrusted: (line: string) => boolean,
   signal: AbortSignal | undefined,
 ): Promise<string> {
-  const answer = await callOnce(connection, TIMESTAMP, { sha256: fromBase64url(sha256) }, { signal });
-  const { time, signature, rotations } = answer as { time: string; signature: Uint8Array; rotations: Uint8Array };
+  const request = { sha256: fromBase64url(sha256) };
+  const { time, signature, rotations } = await callOnce(connection, TIMESTAMP, request, { signal });
   const line = JSON.stringify({
     kind: "export_timestamp",
     rotations: toBase64url(rotations),

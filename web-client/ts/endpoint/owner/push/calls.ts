@@ -2,48 +2,31 @@
  * To get pushes, an agent must tell the backend where to send them, and for which topics. These are the RPCs for that, and their errors:
  * XMTP's `NotificationService` (PUSH-200), and `WebPushService` for browsers. The ids refer to XMTP's specification of push.
  */
-import { callOnce, type Rpc } from "../../backend/calls.js";
+import { callOnce, type Rpc, rpcOf } from "../../backend/calls.js";
 import { withDeadline } from "../../time/timer.js";
-import type { Table } from "../../transport/wire.js";
 import { ConclaveError } from "../../../rules/errors.js";
 import type { Connection } from "../../transport/connection.js";
+import { NotificationService, WebPushService } from "../../transport/protobuf.js";
 import { type Code, explain, unexpectedEnd } from "../../transport/status.js";
+import { safeNumber } from "../../transport/wire.js";
 
 /** How long a call may take, including its wait for a rate limit (PUSH-240). */
 const CALL_MS = 30_000;
 
-const NOTIFICATION = "/xmtp.backend.v1.NotificationService/";
-const WEB_PUSH = "/conclave.push.v1.WebPushService/";
-
-const ofRecipient = (path: string, fields: Table["fields"]): Rpc => ({
-  path,
-  request: { fields: { id: [1, "bytes"], secret: [2, "bytes"], ...fields } },
-  response: { fields: { topicCount: [1, "safe"] } },
-});
-
-export const GET_KEY: Rpc = {
-  path: `${WEB_PUSH}GetKey`,
-  request: { fields: {} },
-  response: { fields: { key: [1, "bytes"] } },
-};
-export const REGISTER_BROWSER = ofRecipient(`${WEB_PUSH}Register`, {
-  url: [3, "string"],
-  p256dh: [4, "bytes"],
-  auth: [5, "bytes"],
-  title: [6, "string"],
-  navigate: [7, "string"],
-});
-export const REGISTER_WEBHOOK = ofRecipient(`${NOTIFICATION}Register`, {
-  http: [5, { fields: { url: [1, "string"], signingKey: [2, "bytes"] } }],
-});
-export const UNREGISTER = ofRecipient(`${NOTIFICATION}Unregister`, {});
-export const UPDATE = ofRecipient(`${NOTIFICATION}UpdateSubscriptions`, {
-  adds: [3, { fields: { topic: [1, "bytes"], epochBase: [2, "safe"], keys: [3, "bytes", "repeated"] } }, "repeated"],
-  removes: [4, "bytes", "repeated"],
-});
+export const GET_KEY = rpcOf(WebPushService.method.getKey, ({ publicKey }) => new Uint8Array(publicKey));
+export const REGISTER_BROWSER = rpcOf(WebPushService.method.register, () => undefined);
+export const REGISTER_WEBHOOK = rpcOf(NotificationService.method.register, () => undefined);
+export const UNREGISTER = rpcOf(NotificationService.method.unregister, () => undefined);
+/** Answers with the number of topics that the recipient then has. */
+export const UPDATE = rpcOf(NotificationService.method.updateSubscriptions, ({ topicCount }) => safeNumber(topicCount));
 
 /** Calls an RPC once, unless `closed` aborts first. Rejects with a `CallFailure`, or with an abort reason. */
-export async function callPush(connection: Connection, closed: AbortSignal, rpc: Rpc, value: object): Promise<unknown> {
+export async function callPush<Request, Response>(
+  connection: Connection,
+  closed: AbortSignal,
+  rpc: Rpc<Request, Response>,
+  value: NoInfer<Request>,
+): Promise<Response> {
   closed.throwIfAborted();
   const late = () => new Error("there was no answer in time");
   return withDeadline({ ms: CALL_MS, late }, closed, (signal) => callOnce(connection, rpc, value, { signal }));

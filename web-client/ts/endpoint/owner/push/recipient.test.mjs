@@ -84,23 +84,24 @@ class World {
     return [...this.backend.topics.keys()].sort();
   }
 
-  #serve(method, { id, secret, url, http, adds, removes }) {
+  #serve(method, { recipientId, recipientSecret, endpoint, delivery, adds, removes }) {
     const stored = JSON.parse(this.row ?? "{}");
     assert.deepEqual(
-      [text(id), text(secret)],
+      [text(recipientId), text(recipientSecret)],
       [stored.id, stored.secret],
       "the id and the secret are stored before any call",
     );
-    if (method === "Register") return (this.backend = { topics: new Map(), ...this.backend, url: url ?? http.url });
+    if (method === "Register")
+      return (this.backend = { topics: new Map(), ...this.backend, url: endpoint ?? delivery.value.url });
     if (this.backend === undefined) throw refusal("not-found");
     if (method === "Unregister") return (this.backend = undefined);
     assert.ok(adds.length + removes.length <= 1_000);
     const topics = new Map(this.backend.topics);
     for (const remove of removes) topics.delete(text(remove));
-    for (const add of adds) topics.set(text(add.topic), add.epochBase);
+    for (const add of adds) topics.set(text(add.topic), Number(add.hmacEpochBase));
     if (topics.size > this.topicsMax) throw refusal("resource-exhausted");
     this.backend = { ...this.backend, topics };
-    return { topicCount: topics.size };
+    return topics.size;
   }
 }
 

@@ -93,7 +93,7 @@ export interface Dependencies {
   rounds(topics: readonly string[]): Promise<Rounds>;
   /** The Router's instance; `undefined` until the endpoint has been online. */
   instance(): string | undefined;
-  call(rpc: Rpc, value: object): Promise<unknown>;
+  call<Request, Response>(rpc: Rpc<Request, Response>, value: NoInfer<Request>): Promise<Response>;
   /** The deployment's time, in milliseconds since the epoch. */
   now(): number;
   /** Called when the backend has dropped a webhook, which is then registered again. */
@@ -199,12 +199,17 @@ export class Recipient {
     const call =
       target.kind === "webhook"
         ? this.#call(REGISTER_WEBHOOK, {
-            http: { url, signingKey: fromBase64url(target.signingKey ?? this.#row.signingKey) },
+            delivery: {
+              case: "http",
+              value: { url, signingKey: fromBase64url(target.signingKey ?? this.#row.signingKey) },
+            },
           })
         : this.#call(REGISTER_BROWSER, {
-            ...target,
+            endpoint: url,
             p256dh: fromBase64url(target.p256dh),
             auth: fromBase64url(target.auth),
+            title: target.title,
+            navigate: target.navigate,
           });
     await call.catch((thrown: unknown) => Promise.reject(pushError(thrown)));
     this.#renewAt = 0;
@@ -277,11 +282,14 @@ export class Recipient {
     const subscriptions = adds.map(([topic, key]) => ({
       topic: fromBase64url(topic),
       // The key is the same in the previous, the current and the next epoch.
-      ...(key !== undefined && { epochBase: before.epoch - 1, keys: Array(3).fill(fromBase64url(key)) }),
+      ...(key !== undefined && {
+        hmacEpochBase: BigInt(before.epoch - 1),
+        hmacKeys: Array(3).fill(fromBase64url(key)),
+      }),
     }));
-    let answer: unknown;
+    let topicCount: number;
     try {
-      answer = await this.#call(UPDATE, { adds: subscriptions, removes: removes.map(fromBase64url) });
+      topicCount = await this.#call(UPDATE, { adds: subscriptions, removes: removes.map(fromBase64url) });
     } catch (thrown) {
       if (statusOf(thrown) === "not-found") return "dropped";
       // A rate limit passes, so no subscription must give way to it.
@@ -296,7 +304,7 @@ export class Recipient {
     for (const topic of removes) rounds.delete(topic);
     for (const [topic] of adds) rounds.set(topic, before.round);
     this.#renewAt = this.#deps.now() + RENEW_MS;
-    return (answer as { topicCount: number }).topicCount;
+    return topicCount;
   }
 
   /** A webhook may work again, but a browser's dead subscription never does: only a page or the service worker can replace it. */
@@ -309,11 +317,11 @@ export class Recipient {
     if (kind === "webhook") this.#deps.onDropped(new ConclaveError(problem.code, problem.message));
   }
 
-  #call(rpc: Rpc, value: object): Promise<unknown> {
+  #call<Request, Response>(rpc: Rpc<Request, Response>, value: NoInfer<Request>): Promise<Response> {
     return this.#deps.call(rpc, {
       ...value,
-      id: fromBase64url(this.#row.id),
-      secret: fromBase64url(this.#row.secret),
+      recipientId: fromBase64url(this.#row.id),
+      recipientSecret: fromBase64url(this.#row.secret),
     });
   }
 

@@ -104,8 +104,7 @@ export class PushReconciler {
 
   /** Returns the key that a browser's subscription must be bound to. */
   async serverKey(): Promise<Uint8Array> {
-    const answer = await this.#call(GET_KEY, {}).catch((thrown: unknown) => Promise.reject(pushError(thrown)));
-    return (answer as { key: Uint8Array }).key;
+    return this.#call(GET_KEY, {}).catch((thrown: unknown) => Promise.reject(pushError(thrown)));
   }
 
   /** Returns the stored target, and whether the deployment has dropped it. */
@@ -242,7 +241,7 @@ export class PushReconciler {
     if (!isSame && !this.#closed.signal.aborted) this.#events.progress((this.#reported = event));
   }
 
-  #call(rpc: Rpc, value: object): Promise<unknown> {
+  #call<Request, Response>(rpc: Rpc<Request, Response>, value: NoInfer<Request>): Promise<Response> {
     return callPush(this.#connection, this.#closed.signal, rpc, value);
   }
 }

@@ -1,0 +1,55 @@
+// Tests the checks that the client adds to the protobuf library.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { runInNewContext } from "node:vm";
+import { ClientEnvelopeSchema, PublishErrorSchema, QueryService } from "./protobuf.ts";
+import { decode, encode, fieldsOf, safeNumber, WireError } from "./wire.ts";
+
+const envelope = (kind, value) => encode(ClientEnvelopeSchema, { payload: { case: kind, value } });
+
+test("a field is refused if it would be sent as another value", () => {
+  for (const [kind, field, right, ...wrong] of [
+    ["groupMessage", "shouldPush", true, 1],
+    ["groupMessage", "data", Uint8Array.of(1), [1], "a"],
+    ["identityUpdate", "clientTimestampNs", 2n ** 64n - 1n, 2n ** 64n, -1n, [], "5"],
+    ["identityUpdate", "inboxId", "😀", "\ud800", 5],
+    ["commitLogEntry", "signature", {}, Promise.resolve({})],
+  ]) {
+    assert.ok(envelope(kind, { [field]: right }).length > 2);
+    for (const value of wrong) assert.throws(() => envelope(kind, { [field]: value }), Error, field);
+  }
+});
+
+test("empty bytes of another realm are omitted like any others", () => {
+  assert.deepEqual(envelope("groupMessage", { data: runInNewContext("new Uint8Array()") }), Uint8Array.of(0x0a, 0));
+});
+
+test("an unknown field is skipped, and a malformed one is refused", () => {
+  const unknown = [0x7d, 1, 2, 3, 4, 0x79, 1, 2, 3, 4, 5, 6, 7, 8, 0x7a, 1, 9, 0x78, 5];
+  const read = decode(PublishErrorSchema, Uint8Array.of(...unknown, 0x08, 7, ...unknown));
+  assert.deepEqual(fieldsOf(read), { index: 7, reason: 0, message: "" });
+  for (const [what, bytes] of Object.entries({
+    "a number with a length": [0x0a, 0],
+    "a text without a length": [0x18, 0],
+    "a text that is cut short": [0x1a, 5, 1],
+    "a text that is not UTF-8": [0x1a, 1, 0xff],
+    "a length of 2^32": [0x1a, 0x80, 0x80, 0x80, 0x80, 0x10],
+    "a group": [0x7b, 0x7c],
+    "field 0": [0x00, 1],
+    "a number of eleven bytes": [0x78, ...Array(10).fill(0x80), 1],
+  })) {
+    assert.throws(() => decode(PublishErrorSchema, Uint8Array.from(bytes)), WireError, what);
+  }
+});
+
+test("a field that ends outside its message is refused", () => {
+  const { output } = QueryService.method.query;
+  assert.equal(decode(output, Uint8Array.of(0x12, 2, 0x08, 1)).continuation.hasMore, true);
+  assert.throws(() => decode(output, Uint8Array.of(0x12, 1, 0x08, 1)), WireError);
+});
+
+test("a number is refused, not rounded", () => {
+  assert.equal(safeNumber(2n ** 53n - 1n), Number.MAX_SAFE_INTEGER);
+  assert.throws(() => safeNumber(2n ** 53n), WireError);
+});
