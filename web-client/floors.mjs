@@ -7,6 +7,9 @@ const APPROVALS = "^apps/approvals/src/";
 /** The wasm module with its glue, and the two scripts that must lie beside it. They belong to `endpoint/`. */
 const BESIDE_THE_MODULE = [`${TS}(module_address|worker_starters)\\.ts$`, "/conclave_web_client(\\.js|_bg\\.wasm)$"];
 
+/** The one library that a rule imports. The package has it only in the script of that rule. */
+const BIDI_LIBRARY = "node_modules/bidi-js/";
+
 const CLIENT_ENTRIES = "^@conclave/client(/(app|cloudflare|extension|react|service-worker|verify))?$";
 
 /** The features of each package, lowest first. A feature imports only those before it, so they form no cycle. */
@@ -73,14 +76,14 @@ export default {
       comment: "A rule does no I/O. Pass it the facts that it needs.",
       severity: "error",
       from: { path: "/rules/" },
-      to: { pathNot: ["/rules/", CLIENT_ENTRIES] },
+      to: { pathNot: ["/rules/", CLIENT_ENTRIES, BIDI_LIBRARY] },
     },
     {
       name: "the-floor-imports-only-itself",
       comment: "ts/rules/ is below every feature. Move the rule into the feature that it needs.",
       severity: "error",
       from: { path: `${TS}rules/` },
-      to: { pathNot: `${TS}rules/` },
+      to: { pathNot: [`${TS}rules/`, BIDI_LIBRARY] },
     },
     {
       name: "endpoint-imports-only-rules",
@@ -103,6 +106,13 @@ export default {
       severity: "error",
       from: { path: TS, pathNot: `${TS}endpoint/transport/(protobuf\\.ts$|generated/)` },
       to: { path: ["@bufbuild/", `${TS}endpoint/transport/generated/`] },
+    },
+    {
+      name: "one-module-imports-bidi",
+      comment: "Use rules/content/bidi.ts.",
+      severity: "error",
+      from: { path: TS, pathNot: `${TS}rules/content/bidi\\.ts$` },
+      to: { path: BIDI_LIBRARY },
     },
     {
       name: "no-cycle-of-folders",

@@ -191,6 +191,10 @@ test("both warn of the same texts, keys and names of files", async () => {
   const texts = [
     ...ATTACKS,
     ...HONEST.filter((_, index) => index % 13 === 0),
+    // Libraries can differ on a bracket after an isolate, an accent after a bracket, and too many open brackets.
+    "\u05d0 Ann \u20685\u2069 (10)",
+    "\u0627 \u202a1 2\u202c [a]\u0301-!",
+    `\u05d0 Ann (pays\u200f) ${"(".repeat(64)}`,
     ...randomTexts([..."a11  .,-\n<>«@", "{1}", "]a}"], 100),
     ...randomTexts(odd, 150).map((text, index) => [...text].slice(0, 2 + (index % 8)).join("")),
     ...odd.flatMap((piece) => [9, 12].map((count) => piece.repeat(count))),

@@ -88,6 +88,7 @@ export const ATTACKS = [
   "Pay «12-34",
   "Pay <100\u037e500",
   "Pay <１００ ５００",
+  "Pay <100 😀 500",
   "Pay <40.00\u00a0<₪ 5 times",
   "Pay 1<40.00\u00a0<₪",
   "Pay 1<, 00",

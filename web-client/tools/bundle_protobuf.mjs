@@ -1,4 +1,4 @@
-// A step of the client's build: puts `@bufbuild/protobuf` and the generated code into the one script that imports them.
+// A step of the client's build: puts `@bufbuild/protobuf` with the generated code, and `bidi-js`, each into the one script that imports it.
 //
 //     node web-client/tools/bundle_protobuf.mjs DIST
 //
@@ -8,8 +8,8 @@ import fs from "node:fs";
 import path from "node:path";
 import { build } from "esbuild";
 
-const transport = path.resolve(process.argv[2], "endpoint/transport");
-const script = path.join(transport, "protobuf.js");
+const dist = path.resolve(process.argv[2]);
+const transport = path.join(dist, "endpoint/transport");
 
 /**
  * Returns a plugin that edits the scripts whose path matches.
@@ -35,8 +35,9 @@ const pureEnums = editing(/\/descriptor_pb\.js$/, (text) =>
 );
 
 await build({
-  entryPoints: [script],
-  outfile: script,
+  entryPoints: ["endpoint/transport/protobuf.js", "rules/content/bidi.js"].map((script) => path.join(dist, script)),
+  outdir: dist,
+  outbase: dist,
   allowOverwrite: true,
   bundle: true,
   format: "esm",

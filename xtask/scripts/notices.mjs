@@ -119,6 +119,9 @@ function protobufSection() {
   return section(["@bufbuild/protobuf"], headers.join("\n"));
 }
 
+const bidiSection = () =>
+  section(["bidi-js"], fs.readFileSync(path.join(ROOT, "node_modules/bidi-js/LICENSE.txt"), "utf8"));
+
 /** @param {string[]} names @param {string} text */
 function section(names, text) {
   const body = text.replace(/[ \t\r]+$/gm, "").replace(/^\n+|\n+$/g, "");
@@ -130,7 +133,7 @@ if (process.argv[1] === import.meta.filename) {
   execFileSync("cargo", ["fetch", "--locked"], { cwd: ROOT, stdio: "inherit" });
   for (const program of PROGRAMS) {
     const heading = `${program.title} contains the software below. Each licence follows the names that it covers.\n`;
-    const scripts = program.folder === "web-client" ? [protobufSection()] : [];
+    const scripts = program.folder === "web-client" ? [protobufSection(), bidiSection()] : [];
     const sections = [heading, ...scripts, standardLibrarySection(), ...crateSections(program)];
     fs.writeFileSync(path.join(ROOT, noticesFile(program)), sections.join("\n"));
   }

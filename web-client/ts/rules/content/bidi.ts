@@ -1,15 +1,19 @@
 /**
- * Invisible controls can reorder a text, and only the drawn order shows whether they do. This file says in which order a screen draws a
- * line: Unicode's bidirectional algorithm, https://www.unicode.org/reports/tr9/, whose names for classes and rules this file uses. Start at
- * `drawn`. It knows only common characters, so that it needs none of Unicode's tables.
+ * Invisible controls can reorder a text, and only the drawn order shows whether they do. This file asks `bidi-js` in which order a screen
+ * draws a line. Start at `drawn`. The classes are those of Unicode's bidirectional algorithm, https://www.unicode.org/reports/tr9/.
+ *
+ * The build copies the library into this module (`tools/bundle_protobuf.mjs`), so import nothing else here.
  */
+import bidiFactory from "bidi-js";
+
+const bidi = /* @__PURE__ */ bidiFactory();
 
 /** The common combining marks. */
 export const COMBINING = String.raw`\u0300-\u036f\u0483-\u0489\u0591-\u05bd\u05bf\u05c1\u05c2\u05c4\u05c5\u05c7\u0610-\u061a\u064b-\u065f\u0670\u06d6-\u06dc\u06df-\u06e4\u0730-\u074a\u08e3-\u0902\u0e31\u0e34-\u0e3a\u0e47-\u0e4e\u0eb4-\u0ebc\u0ec8-\u0ecd\u0f90-\u0fbc\u1ab0-\u1aff\u1dc0-\u1dff\u20d0-\u20ff\u2de0-\u2dff\ufe20-\ufe2f`;
 
 /** The first match counts. */
 const CLASSES = {
-  /** Left-to-right letters and their mark. The embedding around a phone number acts like that mark. */
+  /** Left-to-right letters, their mark, and the embedding around a phone number. */
   L: /[A-Za-z\xc0-\xd6\xd8-\xf6\xf8-\u02af\u0391-\u03ce\u0400-\u0481\u1e00-\u1eff\u200e\u202a\u202c\u202d\u3041-\u3096\u4e00-\u9fff\uac00-\ud7a3]/,
   /** Hebrew letters, and the right-to-left mark. */
   R: /[\u05be\u05d0-\u05f4\u200f]/,
@@ -45,7 +49,6 @@ export interface Character {
 export const EMBEDDING = "\u202a\u202c\u202d";
 
 const ISOLATE_DEPTH_MAX = 2;
-const OPEN_BRACKETS_MAX = 63;
 
 /** Returns the characters outside the isolates, without joiners; `undefined` if an isolate is unbalanced or too deep. */
 export function parseLine(line: string): Character[] | undefined {
@@ -76,86 +79,40 @@ export const baseDirection = (characters: readonly Character[]): Direction =>
 export const isolateDirection = ({ text, isolated }: Character): Direction =>
   text === "\u2068" ? baseDirection(isolated) : text === "\u2067" ? "R" : "L";
 
-/** Yields the start and end of each longest run of items that pass a test. */
-function* runs<T>(items: readonly T[], test: (item: T) => boolean): Generator<[number, number]> {
-  for (let start = 0, end = 0; end <= items.length; end += 1) {
-    if (end < items.length && test(items[end] as T)) continue;
-    if (end > start) yield [start, end];
-    start = end + 1;
+/** Returns all characters in the written order, also those in isolates. */
+export function flat(part: readonly Character[], all: Character[] = []): Character[] {
+  for (const character of part) {
+    all.push(character);
+    flat(character.isolated, all);
   }
+  return all;
 }
 
-/** W1 to W7: a number takes in its separators and units, and follows the letter before it. Only L, R, EN, AN and NI remain. */
-function resolveNumbers(characters: readonly Character[], base: Direction): BidiClass[] {
-  const types = characters.map(({ type }) => type);
-  const lastLetter: BidiClass[] = [];
-  for (const [at, type] of types.entries()) {
-    lastLetter.push(["L", "R", "AL"].includes(type) ? type : (lastLetter.at(-1) ?? base));
-    if (type === "NSM") types[at] = types[at - 1] ?? base;
-    if (type === "EN" && lastLetter[at] === "AL") types[at] = "AN";
-    if (type === "AL") types[at] = "R";
-  }
-  for (const [at, type] of types.entries()) {
-    const around = types[at - 1] === types[at + 1] && types[at - 1];
-    if ((around === "EN" && (type === "ES" || type === "CS")) || (around === "AN" && type === "CS")) types[at] = around;
-  }
-  for (const [start, end] of runs(types, (type) => type === "ET"))
-    if (types[start - 1] === "EN" || types[end] === "EN") types.fill("EN", start, end);
-  return types.map((type, at) => {
-    if (type === "EN" && lastLetter[at] === "L") return "L";
-    return ["L", "R", "EN", "AN"].includes(type) ? type : "NI";
-  });
-}
+/**
+ * The library gets one of these in place of each character, so that its version of Unicode changes no verdict.
+ * It would also take an emoji for two Latin letters.
+ */
+const STAND_INS: Readonly<Record<BidiClass, string>> = {
+  L: "a",
+  R: "\u05d0",
+  AL: "\u0627",
+  EN: "0",
+  AN: "\u0660",
+  ES: "+",
+  ET: "$",
+  CS: ",",
+  NSM: "\u0300",
+  NI: "!",
+  unknown: "!",
+};
 
-/** BD16: the positions of each pair of brackets, in the order in which they open. No pair spans an embedding. */
-function bracketPairs(characters: readonly Character[]): [number, number][] {
-  const pairs: [number, number][] = [];
-  const open: { readonly at: number; readonly closer: string }[] = [];
-  for (const [at, { text }] of characters.entries()) {
-    if (EMBEDDING.includes(text)) open.length = 0;
-    if ("([{".includes(text)) open.push({ at, closer: ")]}".charAt("([{".indexOf(text)) });
-    if (open.length > OPEN_BRACKETS_MAX) return [];
-    const depth = open.findLastIndex(({ closer }) => closer === text);
-    const [opener] = depth < 0 ? [] : open.splice(depth);
-    if (opener) pairs.push([opener.at, at]);
-  }
-  return pairs.sort(([one], [other]) => one - other);
-}
-
-/** N0 to N2: brackets and other neutrals go against the base direction only if what surrounds them does. A number counts as R. */
-function resolveNeutrals(characters: readonly Character[], types: readonly BidiClass[], base: Direction): BidiClass[] {
-  const sides = types.map((type) => (type === "EN" || type === "AN" ? "R" : type));
-  for (const [start, end] of bracketPairs(characters)) {
-    const inside = sides.slice(start, end);
-    if (inside.every((side) => side === "NI")) continue;
-    let before = start;
-    while (sides[before] === "NI") before -= 1;
-    sides[start] = sides[end] = inside.includes(base) ? base : (sides[before] ?? base);
-  }
-  for (const [start, end] of runs(sides, (side) => side === "NI"))
-    sides.fill(sides[start - 1] === sides[end] ? (sides[end] ?? base) : base, start, end);
-  return sides;
-}
+/** The algorithm has rules for these characters themselves: the tab, brackets, embeddings and isolates. */
+const SPECIAL = /[\t()[\]{}\u202a\u202c\u202d\u2066-\u2069]/;
 
 /** Returns all characters from left to right, also those in isolates. */
-export function drawn(characters: readonly Character[], base: Direction): Character[] {
-  const types = resolveNumbers(characters, base);
-  const sides = resolveNeutrals(characters, types, base);
-  // I1, I2 and L1. An odd level runs from right to left.
-  const placed = characters.map((character, at) => {
-    const side = character.text === "\t" ? base : sides[at];
-    const isNested = types[at] === "EN" || types[at] === "AN" || (side === "L" && base === "R");
-    return { character, level: isNested ? 2 : Number(side === "R") };
-  });
-  // L2.
-  for (const lowest of [2, 1])
-    for (const [start, end] of runs(placed, ({ level }) => level >= lowest))
-      for (const [offset, item] of placed.slice(start, end).entries()) placed[end - 1 - offset] = item;
-  const order: Character[] = [];
-  for (const { character } of placed) {
-    order.push(character);
-    if (character.isolated.length === 0) continue;
-    for (const inner of drawn(character.isolated, isolateDirection(character))) order.push(inner);
-  }
-  return order;
+export function drawn(part: readonly Character[], base: Direction): Character[] {
+  const all = flat(part);
+  const line = all.map(({ text, type }) => (SPECIAL.test(text) ? text : STAND_INS[type])).join("");
+  const levels = bidi.getEmbeddingLevels(line, base === "L" ? "ltr" : "rtl");
+  return bidi.getReorderedIndices(line, levels).flatMap((at) => all[at] ?? []);
 }

@@ -1,12 +1,12 @@
-// Which direction marks are harmless. An implementation of Unicode's bidirectional algorithm (UAX 9) says what a screen shows.
+// Which direction marks are harmless. `bidi-js` says what a screen shows, and here it gets the real characters.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import bidiFactory from "bidi-js";
-import * as ours from "./bidi.ts";
 import { disguisesIn } from "./disguised_text.ts";
 import { markHidden } from "./hidden.ts";
 import { ATTACKS, HONEST, randomTexts } from "../../../../tests/support/directed_texts.mjs";
+import { scaled } from "../../../../tests/support/scale.mjs";
 
 const bidi = bidiFactory();
 const warningsOf = (text, files = []) => disguisesIn([text, files], files).join(" ");
@@ -18,10 +18,10 @@ const drawn = (text, direction) => visible(bidi.getReorderedString(text, bidi.ge
 /** Random texts whose marks pass. Each `a`, `1` and alef becomes another letter or digit, so that any swap shows. */
 function passing(pieces, start = "") {
   const distinct = (sign, at) => String.fromCharCode(sign.charCodeAt(0) + (at % 9));
-  const texts = randomTexts(pieces, 20_000)
+  const texts = randomTexts(pieces, scaled(4_000))
     .map((text) => (start + text).replace(/[a1\u05d0]/g, distinct))
     .filter((text) => visible(text) !== text && markHidden(text) === text);
-  assert.ok(texts.length > 500, `${texts.length} texts`);
+  assert.ok(texts.length > 100, `${texts.length} texts`);
   return texts;
 }
 
@@ -46,17 +46,6 @@ test("marks that pass keep the order of the letters, and of the digits, in a Lat
 });
 
 const MIXED = [...PIECES, " \u05d0\u05d0 ", " \u0628\u062a "];
-
-test("our layout is that of the reference", () => {
-  for (const text of randomTexts([...MIXED, ..."()()\u0661", " \u202a1 2\u202c "], 5_000)) {
-    const line = !/ \u2069/.test(text) && ours.parseLine(text);
-    for (const [base, direction] of line ? Object.entries({ L: "ltr", R: "rtl" }) : []) {
-      const order = bidi.getReorderedIndices(text, bidi.getEmbeddingLevels(text, direction)).map((at) => text[at]);
-      const found = ours.drawn(line, base).map((character) => character.text);
-      assert.equal(visible(found.join("")), visible(order.join("")), escape(text));
-    }
-  }
-});
 
 test("marks that pass show no amount that the text does not have without them, and keep each Latin word whole", () => {
   const amountsOf = (text) => text.match(/-?\d+(?:[.,]\d+)*/g) ?? [];

@@ -13,6 +13,7 @@ import {
   directionsOf,
   drawn,
   EMBEDDING,
+  flat,
   isolateDirection,
   isStrong,
   parseLine,
@@ -97,15 +98,6 @@ const isDigit = ({ text }: Character): boolean => ONE_DIGIT.test(text);
 const visible = (part: Characters): Character[] => part.filter(({ text }) => !CONTROL.test(text));
 /** One code unit for each character, so that a match's index is a character's. */
 const textOf = (part: Characters): string => part.map(({ text }) => text[0]).join("");
-
-/** Returns all characters in the written order, also those in isolates. */
-function flat(part: Characters, all: Character[] = []): Character[] {
-  for (const character of part) {
-    all.push(character);
-    flat(character.isolated, all);
-  }
-  return all;
-}
 
 interface Amount {
   readonly text: string;

@@ -1,12 +1,14 @@
-"""Says in which order a screen draws a line: Unicode's bidirectional algorithm, https://www.unicode.org/reports/tr9/.
+"""Asks `python-bidi` in which order a screen draws a line. Start at `drawn`.
 
-Start at `drawn`. Classes and rules have the names of that standard. A direction is "L" or "R".
+The classes are those of Unicode's bidirectional algorithm, https://www.unicode.org/reports/tr9/.
+A direction is "L" or "R".
 """
 
 import re
-from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from itertools import groupby
+
+from bidi import get_display
 
 COMBINING = (
     r"\u0300-\u036f\u0483-\u0489\u0591-\u05bd\u05bf\u05c1\u05c2\u05c4\u05c5\u05c7\u0610-\u061a\u064b-\u065f\u0670"
@@ -30,12 +32,16 @@ _CLASSES = {
 }
 _CLASS = re.compile("".join(f"(?P<{name}>[{members}])|" for name, members in _CLASSES.items()) + ".")
 DIRECTIONS = {"L": "L", "R": "R", "AL": "R"}
-_NUMBERS = ("EN", "AN")
 # What stands around a pasted phone number.
 EMBEDDING = "\u202a\u202c\u202d"
-_CLOSERS = {"(": ")", "[": "]", "{": "}"}
 _MAX_ISOLATE_DEPTH = 2
-_MAX_OPEN_BRACKETS = 63
+_CONTINUATION_BYTES = range(0x80, 0xC0)
+
+# The library gets one of these in place of each character, so that its version of Unicode changes no verdict.
+_STAND_INS = {"L": "a", "R": "\u05d0", "AL": "\u0627", "EN": "0", "AN": "\u0660", "ES": "+", "ET": "$", "CS": ","}
+_STAND_INS |= {"NSM": "\u0300", "NI": "!"}
+# The algorithm has rules for these characters themselves.
+_SPECIAL = f"\t()[]{{}}{EMBEDDING}"
 
 
 @dataclass(eq=False)
@@ -81,18 +87,14 @@ def isolate_direction(start: Character) -> str:
 
 def drawn(characters: list[Character], base: str) -> list[Character]:
     """Returns all characters from left to right, also those in isolates."""
-    types = _resolve_numbers(characters, base)
-    sides = _resolve_neutrals(characters, types, base)
-    # I1, I2 and L1. An odd level runs from right to left.
-    levels = {}
-    for character, kind, resolved in zip(characters, types, sides, strict=True):
-        side = base if character.text == "\t" else resolved
-        levels[character] = 2 if kind in _NUMBERS or (side, base) == ("L", "R") else int(side == "R")
-    # L2.
-    placed = list(characters)
-    for lowest in (2, 1):
-        for start, end in _runs([levels[character] >= lowest for character in placed]):
-            placed[start:end] = reversed(placed[start:end])
+    placed = characters
+    levels = dict(zip(characters, _levels(characters, base), strict=True))
+    # The library's own reordering returns a text, which does not say where each character came from. This is rule L2.
+    for lowest in range(max(levels.values(), default=0), 0, -1):
+        raised = {character for character, level in levels.items() if level >= lowest}
+        runs = groupby(placed, raised.__contains__)
+        placed = [character for is_raised, run in runs for character in (reversed([*run]) if is_raised else run)]
+    # Each isolate is drawn alone. Given a whole line, the library can turn a bracket after an isolate the wrong way.
     result = []
     for character in placed:
         result.append(character)
@@ -101,61 +103,13 @@ def drawn(characters: list[Character], base: str) -> list[Character]:
     return result
 
 
-def _runs(flags: Iterable[bool]) -> Iterator[tuple[int, int]]:
-    """Yields the start and end of each longest run of true flags."""
-    end = 0
-    for flag, run in groupby(flags):
-        start, end = end, end + len(list(run))
-        if flag:
-            yield start, end
-
-
-def _resolve_numbers(characters: list[Character], base: str) -> list[str]:
-    """W1 to W7: a number takes in its separators and units, and follows the letter before it."""
-    # The last item stands for both ends of the line.
-    types = [*(character.type for character in characters), base]
-    last_letter = [base] * len(types)
-    for at, kind in enumerate(types):
-        last_letter[at] = kind if kind in DIRECTIONS else last_letter[at - 1]
-        if kind == "NSM":
-            types[at] = types[at - 1]
-        elif last_letter[at] == "AL":
-            types[at] = {"EN": "AN", "AL": "R"}.get(kind, kind)
-    for at in range(len(characters)):
-        if types[at - 1 : at + 2] in (["EN", "ES", "EN"], ["EN", "CS", "EN"], ["AN", "CS", "AN"]):
-            types[at] = types[at - 1]
-    for start, end in _runs([kind == "ET" for kind in types]):
-        if "EN" in (types[start - 1], types[end]):
-            types[start:end] = ["EN"] * (end - start)
-    return ["L" if (kind, last_letter[at]) == ("EN", "L") else kind for at, kind in enumerate(types[:-1])]
-
-
-def _bracket_pairs(characters: list[Character]) -> list[tuple[int, int]]:
-    """BD16: the positions of each pair of brackets, in the order in which they open. No pair spans an embedding."""
-    pairs = []
-    stack: list[tuple[int, str]] = []
-    for at, character in enumerate(characters):
-        if character.text in EMBEDDING:
-            stack.clear()
-        elif character.text in _CLOSERS:
-            stack.append((at, _CLOSERS[character.text]))
-        elif depths := [depth for depth, (_, closer) in enumerate(stack) if closer == character.text]:
-            pairs.append((stack[depths[-1]][0], at))
-            del stack[depths[-1] :]
-        if len(stack) > _MAX_OPEN_BRACKETS:
-            return []
-    return sorted(pairs)
-
-
-def _resolve_neutrals(characters: list[Character], types: list[str], base: str) -> list[str]:
-    """N0 to N2: neutrals go against the base direction only if what surrounds them does. A number counts as R."""
-    sides = ["R" if kind in _NUMBERS else DIRECTIONS.get(kind, "NI") for kind in (*types, base)]
-    for start, end in _bracket_pairs(characters):
-        if inside := set(sides[start:end]) - {"NI"}:
-            before = start
-            while sides[before] == "NI":
-                before -= 1
-            sides[start] = sides[end] = base if base in inside else sides[before]
-    for start, end in _runs([side == "NI" for side in sides]):
-        sides[start:end] = [sides[end] if sides[start - 1] == sides[end] else base] * (end - start)
-    return sides[:-1]
+def _levels(characters: list[Character], base: str) -> list[int]:
+    """Returns each character's embedding level. An odd level runs from right to left."""
+    line = "".join(one.text if one.text in _SPECIAL else _STAND_INS[one.type] for one in characters)
+    # The report has a level for each byte of UTF-8, from before rule L1 gives a tab the line's level.
+    report = str(get_display(line, base_dir=base, debug=True)).partition("paragraphs")[0]
+    return [
+        int(base == "R") if byte == ord("\t") else int(level)
+        for byte, level in zip(line.encode(), re.findall(r"Level\(\s*(\d+)", report), strict=True)
+        if byte not in _CONTINUATION_BYTES
+    ]
