@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { after, before, describe, test } from "node:test";
 import { Code, connect, failure } from "../support/clients.mjs";
+import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
-import { AS_OPERATOR } from "../support/operator.mjs";
+import { AS_OPERATOR, OPERATOR } from "../support/operator.mjs";
 import { frame, request, trailersOf } from "../support/raw.mjs";
-import { startGrown } from "../support/reshard.mjs";
 import { contractServices } from "../support/wire.mjs";
 
 describe("the other services", () => {
@@ -15,7 +15,8 @@ describe("the other services", () => {
   let client;
 
   before(async () => {
-    deployment = await startGrown(16, { CONCLAVE_IDENTIFIER: "a-deployment-under-test" });
+    const variables = { ...OPERATOR, CONCLAVE_IDENTIFIER: "a-deployment-under-test" };
+    deployment = await Deployment.start({ shards: 16, variables });
     client = connect(deployment.url);
   });
   after(() => deployment?.stop());

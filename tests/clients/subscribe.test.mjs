@@ -3,14 +3,14 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { Code, connect, failure, outgoing } from "../support/clients.mjs";
+import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
-import { startGrown } from "../support/reshard.mjs";
 
 describe("Subscribe by connect-es", () => {
   let deployment;
   let client;
   before(async () => {
-    deployment = await startGrown(16);
+    deployment = await Deployment.start({ shards: 16 });
     client = connect(deployment.url);
   });
   after(() => deployment?.stop());

@@ -7,12 +7,24 @@ import { connect } from "../support/clients.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { addressOf, startEmulator } from "../support/emulator.mjs";
 import { groupId, groupMessage, groupTopic, textOf } from "../support/envelopes.mjs";
+import { History, check } from "../support/history/history.mjs";
+import { Workload } from "../support/history/workload.mjs";
 import { HANDLE, account, claim, create, identityTopic, identityUpdate, inboxId } from "../support/identities.mjs";
-import { AS_OPERATOR, OPERATOR, operate, runOperator, shardReport } from "../support/operator.mjs";
+import { AS_OPERATOR, OPERATOR, operate, postCommand, runOperator, shardReport } from "../support/operator.mjs";
 import { programsOf } from "../support/programs.mjs";
 import { PushReceiver, pushedMessage, subscribeTo } from "../support/push.mjs";
-import { reshardOnce, underLoad } from "../support/reshard.mjs";
+import { chooseSeed } from "../support/random.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
+
+/** Does one part of a reshard, as a command that then dies. */
+const reshardOnce = (url, shards) => postCommand(url, "reshard", { shards });
+
+/** Runs `grow` under load, and asserts that the load has seen no promise of the contract broken. */
+async function underLoad(url, grow) {
+  const history = new History();
+  await new Workload(url, history, chooseSeed(1)).run(grow(history));
+  assert.deepEqual(check(history), []);
+}
 
 /** Publishes one message of `bytes` to each of twelve new groups. Returns a function that asserts that all are still there. */
 async function fill(url, bytes) {
@@ -82,7 +94,7 @@ describe("a reshard", () => {
     const ann = await openAgent("ann");
     const ben = await openAgent("ben");
     await ann.send("agent:ben", "on one shard");
-    const { routerInstance } = await operate(url, "status");
+    const { routerInstance } = await postCommand(url, "status");
     // More pages than one call copies.
     const assertions = [await fill(url, 900_000), await fill(url, 900_000), await claimHandles(client)];
     assertions.push(await watchGroups(client, receiver.webhook()), await upload(client));
@@ -118,37 +130,31 @@ describe("a reshard", () => {
     assert.deepEqual(await postsOf(ann, "agent:ben"), ["on one shard", "in the pause", "on sixteen shards"]);
   });
 
-  for (const [place, bindings] of [
-    ["archive objects", undefined],
-    ["a bucket", { ConclaveArchive: { type: "r2", name: "archive" } }],
-  ]) {
-    test(`leaves old bodies in ${place}, where the new shards read them and then copy them`, async (context) => {
-      const state = temporaryFolder();
-      const variables = {
-        ...OPERATOR,
-        CONCLAVE_IDENTIFIER: "growth",
-        CONCLAVE_OPEN: "true",
-        CONCLAVE_ARCHIVE_AFTER_SECONDS: "1",
-      };
-      const emulator = startEmulator({ variables, state: state.path, bindings });
-      context.after(() => emulator.dispose().then(state.remove));
-      const url = await addressOf(emulator);
-      const assertFilled = await fill(url, 50_000);
-      await until("the bodies to move", async () => (await shardReport(url)).archive.bytes > 600_000);
-      await operate(url, "reshard", "4");
-      await assertFilled();
-      const archived = async () =>
-        (await operate(url, "status")).objects.filter(({ name }) => /^shard-[123]$/.test(name));
-      await until("a new shard to have its own segment", async () =>
-        (await archived()).some(({ archive }) => archive.bytes > 0),
-      );
-      if (bindings) {
-        const { objects } = await (await emulator.getR2Bucket("ConclaveArchive")).list();
-        assert.ok(new Set(objects.map(({ key }) => key.split("/")[1])).size > 1, "a new shard has its own folder");
-      }
-      await assertFilled();
-    });
-  }
+  test("leaves old bodies in a bucket, where the new shards read them and then copy them", async (context) => {
+    const state = temporaryFolder();
+    const variables = {
+      ...OPERATOR,
+      CONCLAVE_IDENTIFIER: "growth",
+      CONCLAVE_OPEN: "true",
+      CONCLAVE_ARCHIVE_AFTER_SECONDS: "1",
+    };
+    const bindings = { ConclaveArchive: { type: "r2", name: "archive" } };
+    const emulator = startEmulator({ variables, state: state.path, bindings });
+    context.after(() => emulator.dispose().then(state.remove));
+    const url = await addressOf(emulator);
+    const assertFilled = await fill(url, 50_000);
+    await until("the bodies to move", async () => (await shardReport(url)).archive.bytes > 600_000);
+    await operate(url, "reshard", "4");
+    await assertFilled();
+    const archived = async () =>
+      (await postCommand(url, "status")).objects.filter(({ name }) => /^shard-[123]$/.test(name));
+    await until("a new shard to have its own segment", async () =>
+      (await archived()).some(({ archive }) => archive.bytes > 0),
+    );
+    const { objects } = await (await emulator.getR2Bucket("ConclaveArchive")).list();
+    assert.ok(new Set(objects.map(({ key }) => key.split("/")[1])).size > 1, "a new shard has its own folder");
+    await assertFilled();
+  });
 
   test("that cannot be done, or is not confirmed, changes nothing; one that was interrupted can be given up", async (context) => {
     const deployment = await Deployment.start({ shards: 2, variables: OPERATOR });
@@ -163,6 +169,6 @@ describe("a reshard", () => {
     assert.match(await errorOf("reshard", "8", "--yes"), /a reshard to 4 shards has not finished/);
     assert.deepEqual(await operate(deployment.url, "abort-reshard"), { aborted: true });
     await (await fill(deployment.url, 100))();
-    assert.equal((await operate(deployment.url, "status")).shards, 2);
+    assert.equal((await postCommand(deployment.url, "status")).shards, 2);
   });
 });

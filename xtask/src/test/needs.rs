@@ -43,7 +43,7 @@ fn needs_of(layer: Layer) -> (&'static [Need], &'static [Need]) {
     match layer {
         Layer::Unit | Layer::Rules => (&[], &[]),
         Layer::Platform => (&[Gateway], &[TestWorker, HistoryChecker]),
-        Layer::Clients => (&[Gateway, HistoryChecker], &[TestWorker, Python, TonicClient]),
+        Layer::Clients => (&[Gateway], &[TestWorker, Python, TonicClient]),
         Layer::Browser => (&[Gateway, CHROMIUM], &[TestWorker, StoreSuite]),
         Layer::Agents => (&[Gateway, Agent], &[CHROMIUM, Python, ModelSdks, StoreSuite]),
         Layer::Xmtp => (&[], &[Gateway, XmtpSdk]),
