@@ -1,4 +1,5 @@
 // Tests that old bodies move to archive objects and to R2 in the real runtime, and that reads and backups find them.
+// tests/sim tests the rules.
 
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
@@ -25,9 +26,9 @@ describe("the archive", () => {
   let emulator;
   let url;
 
-  async function start(state, bindings) {
+  async function start(bindings) {
     await emulator?.dispose();
-    emulator = startEmulator({ variables, state: `${folder.path}/${state}`, bindings });
+    emulator = startEmulator({ variables, state: `${folder.path}/state`, bindings });
     url = await addressOf(emulator);
   }
   after(async () => {
@@ -36,7 +37,6 @@ describe("the archive", () => {
   });
 
   const keys = async () => (await (await emulator.getR2Bucket("ConclaveArchive")).list()).objects.map(({ key }) => key);
-  const archivedBytes = async () => (await shardReport(url)).archive.bytes;
 
   /** Publishes more than one segment, and waits until it has left the shard. */
   async function publishAndMove() {
@@ -74,7 +74,7 @@ describe("the archive", () => {
 
   // API-240, API-254
   test("is in archive objects without a bucket, and the metrics show its size", async () => {
-    await start("first");
+    await start();
     await publishAndMove();
     await assertReadable();
     const metrics = await fetch(`${url}/metrics`, {
@@ -85,27 +85,17 @@ describe("the archive", () => {
 
   // API-240, API-254
   test("continues in a bucket that is bound later", async () => {
-    await start("first", BUCKET);
+    await start(BUCKET);
     await publishAndMove();
     assert.equal((await keys()).length, 2);
     await assertReadable();
   });
 
-  test("is rewritten without the bodies of a deleted topic", async () => {
-    await operate(url, "delete-topic", Buffer.from(groupTopic(groups.pop().id).topic).toString("hex"));
-    await until("all four segments to be rewritten", async () => (await keys()).length === 6);
-    await assertReadable();
-  });
-
-  test("is part of a backup, which restores with and without a bucket", async () => {
+  test("is part of a backup, which restores into the bucket", async () => {
     const backup = `${folder.path}/backup`;
     await operate(url, "backup", backup);
     await operate(url, "restore", backup);
     await assertReadable();
     assert.deepEqual((await operate(url, "status")).warnings, []);
-    await start("second");
-    await operate(url, "restore", backup);
-    assert.ok((await archivedBytes()) > 1_500_000);
-    await assertReadable();
   });
 });

@@ -93,7 +93,7 @@ describe("backup and restore", () => {
     const place = path.join(folder.path, "damaged");
     const errorOf = async (...words) => (await runOperator(deployment.url, [...words, place])).stderr;
     await operate(deployment.url, "backup", place);
-    const { routerInstance } = await operate(deployment.url, "status");
+    const { routerInstance } = await postCommand(deployment.url, "status");
     assert.match(await errorOf("backup"), /already contains a backup/);
     assert.match(await errorOf("restore"), /needs confirmation/);
     fs.appendFileSync(path.join(place, "shard-1/000000.page"), "x");
@@ -101,7 +101,7 @@ describe("backup and restore", () => {
     const manifest = path.join(place, "manifest.json");
     fs.writeFileSync(manifest, fs.readFileSync(manifest, "utf8").replace('"shard-1",', ""));
     assert.match(await errorOf("verify"), /manifest.json does not match its checksum/);
-    assert.equal((await operate(deployment.url, "status")).routerInstance, routerInstance);
+    assert.equal((await postCommand(deployment.url, "status")).routerInstance, routerInstance);
   });
 
   test("a backup to a bucket shows its first moment, despite a publish, a deletion and a crash while it is copied", async (context) => {
@@ -109,7 +109,9 @@ describe("backup and restore", () => {
     const disturb = async () => {
       await sayToAll("after the snapshot");
       for (const group of groups.slice(-3))
-        await operate(deployment.url, "delete-topic", Buffer.from(groupTopic(group).topic).toString("hex"));
+        await postCommand(deployment.url, "delete-topic", {
+          topic: Buffer.from(groupTopic(group).topic).toString("hex"),
+        });
       await deployment.killRuntime();
     };
     let disturbed;
@@ -171,7 +173,7 @@ describe("backup and restore", () => {
       (await runOperator(deployment.url, ["backup", "r2://bucket"], bucket)).stderr,
       /cannot write r2:\/\/bucket\/.*: Not now/,
     );
-    const { objects } = await operate(deployment.url, "status");
+    const { objects } = await postCommand(deployment.url, "status");
     assert.deepEqual(new Set(objects.map(({ state }) => state)), new Set(["serving"]));
   });
 

@@ -1,4 +1,4 @@
-// Variables as wrangler hands them to the Worker. Their ranges and defaults are those of crates/operations.
+// Variables as wrangler hands them to the Worker. crates/operations tests which values are valid.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -41,36 +41,22 @@ describe("variables", () => {
       },
     ));
 
-  for (const [what, variables] of Object.entries({
-    "no identifier": {},
-    "a value out of its range": { ...NAME, CONCLAVE_SHARDS: "0" },
-    "a list in place of a number": { ...NAME, CONCLAVE_SHARDS: [16] },
-    "a name that nothing reads": { ...NAME, CONCLAVE_SHARD: "16" },
-    "limits that do not fit each other": { ...NAME, CONCLAVE_DEFAULT_QUERY_LIMIT: 1001 },
-    "a response budget below a full Applied frame": {
-      ...NAME,
-      CONCLAVE_MAX_UPDATE_ADDS: 100_000,
-      CONCLAVE_MAX_RESPONSE_BYTES: 4_900_015,
-    },
-    "a secret that is none": { ...NAME, CONCLAVE_REGISTRY_ADMISSION_TOKEN: "short" },
-  })) {
-    // API-281
-    test(`with ${what} every call is UNAVAILABLE`, () =>
-      serve(variables, async (url) => {
-        const contract = contractServices.flatMap(({ typeName, methods }) =>
-          methods.map(({ name }) => `/${typeName}/${name}`),
-        );
-        for (const path of [
-          ...contract,
-          "/grpc.health.v1.Health/Check",
-          "/conclave.registry.v1.RegistryService/Register",
-        ]) {
-          const headers = { "content-type": "application/grpc-web" };
-          const answer = await request(url, path, { headers, body: frame(Buffer.alloc(0)) });
-          assert.equal(grpcStatus(answer), UNAVAILABLE, path);
-        }
-      }));
-  }
+  // API-281
+  test("with an invalid one, such as a list in place of a number, every call is UNAVAILABLE", () =>
+    serve({ ...NAME, CONCLAVE_SHARDS: [16] }, async (url) => {
+      const contract = contractServices.flatMap(({ typeName, methods }) =>
+        methods.map(({ name }) => `/${typeName}/${name}`),
+      );
+      for (const path of [
+        ...contract,
+        "/grpc.health.v1.Health/Check",
+        "/conclave.registry.v1.RegistryService/Register",
+      ]) {
+        const headers = { "content-type": "application/grpc-web" };
+        const answer = await request(url, path, { headers, body: frame(Buffer.alloc(0)) });
+        assert.equal(grpcStatus(answer), UNAVAILABLE, path);
+      }
+    }));
 });
 
 // CONF-095

@@ -6,6 +6,7 @@ import { Code, connect, failure } from "../support/clients.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { KeySetServer, keyPair, now, sign } from "../support/issuer.mjs";
+import { runOperator } from "../support/operator.mjs";
 import { frame, request } from "../support/raw.mjs";
 import { until } from "../support/until.mjs";
 
@@ -287,12 +288,13 @@ describe("a deployment that is watched", () => {
   });
 });
 
-test("a deployment without an operator has no counters to read and, if it is told so, writes no lines", async () => {
+test("a deployment without an operator has no counters and no commands and, if it is told so, writes no lines", async () => {
   const deployment = await Deployment.start({ shards: 1, variables: { CONCLAVE_REQUEST_LOGGER: "false" } });
   try {
     for (const headers of [{}, bearer(OPERATOR_TOKEN)]) {
       assert.equal((await request(deployment.url, "/metrics", { method: "GET", headers })).status, 404);
     }
+    assert.match((await runOperator(deployment.url, ["status"])).stderr, /has no operator commands/);
     const client = connect(deployment.url);
     await client.query.query({ queries: [{ topic: envelopes.groupTopic(envelopes.groupId()) }] });
     await client.router.getInstance({});

@@ -67,15 +67,12 @@ describe("the operator's commands", () => {
     assert.doesNotMatch(String(settings), /s3cret/);
   });
 
-  test("no other credential is accepted, and without the secret they do not exist", async (context) => {
+  test("no other credential is accepted", async () => {
     assert.equal((await fetch(`${url}/operator/status`, { method: "POST" })).status, 401);
     assert.match(
       (await runOperator(url, ["status"], { CONCLAVE_OPERATOR_TOKEN: KEYS.app })).stderr,
       /rejects the token/,
     );
-    const plain = await Deployment.start({ shards: 1 });
-    context.after(() => plain.stop());
-    assert.match((await runOperator(plain.url, ["status"])).stderr, /has no operator commands/);
   });
 
   test("they warn of a half full shard, find the caller and the topic, and free the space", async () => {

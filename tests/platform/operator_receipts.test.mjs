@@ -13,7 +13,7 @@ import { MissingRoute } from "../../apps/cli/shared/agent_route.mjs";
 import { Failure } from "../../apps/cli/shared/failure.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { listen } from "../support/listen.mjs";
-import { OPERATOR, operate, runOperator } from "../support/operator.mjs";
+import { OPERATOR, operate, postCommand, runOperator } from "../support/operator.mjs";
 
 const requestOf = (key, to) => ({ payload: { key, by: "agent:shop", to } });
 const digestOf = (key) => createHash("sha256").update(key).digest("hex");
@@ -44,7 +44,7 @@ describe("backup and restore", () => {
     { entries: ENTRIES.slice(at, at + 2), next: at + 2 < ENTRIES.length ? `${at + 2}` : null },
   ];
   const run = (...words) => runOperator(url, [...words, "--yes"]);
-  const instance = async () => (await operate(deployment.url, "status")).routerInstance;
+  const instance = async () => (await postCommand(deployment.url, "status")).routerInstance;
 
   // As in an app, the backend is at /conclave. The commands get only the origin.
   const app = http.createServer(async (request, response) => {

@@ -1,5 +1,5 @@
-// Tests push in the real runtime: what a webhook and a push service receive, a killed runtime, and the public-only network.
-// The rules themselves are tested in tests/sim.
+// Tests push in the real runtime: what a webhook and a push service receive, and the public-only network.
+// tests/sim tests the rules and crashes.
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -125,17 +125,6 @@ describe("push", () => {
     assert.match(text, /^xmtp_push_recipients_total{action="registered"} [1-9]/m);
     assert.match(text, /^xmtp_push_subscriptions_total{action="added"} [1-9]/m);
     assert.match(text, /^xmtp_push_deliveries_total{channel="http",outcome="delivered"} [1-9]/m);
-  });
-
-  // PUSH-257
-  test("an attempt that a killed runtime cut short is made again, without another request", async () => {
-    const webhook = Object.assign(receiver.webhook(), { answer: () => new Promise(() => {}) });
-    const id = await say((await subscribe(webhook)).group);
-    await requests(webhook, 1);
-    await deployment.killRuntime();
-    const before = webhook.received.length;
-    await until("another attempt", () => webhook.received.length > before, 2 * SOON_MS);
-    assert.equal(webhook.payloads.at(-1).sequence_id, id);
   });
 });
 

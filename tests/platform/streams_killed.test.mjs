@@ -1,4 +1,5 @@
-// Tests clients that resume their streams from cursors while the runtime is killed repeatedly.
+// Tests that a client of Subscribe resumes from its cursors after a kill, over either transport.
+// `history.test.mjs` kills more often, with static streams.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -6,10 +7,11 @@ import { connect } from "../support/clients.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { chooseSeed, seededRandom } from "../support/random.mjs";
+import { scaled } from "../support/scale.mjs";
 import { TRANSPORTS } from "../support/subscriber.mjs";
 import { until } from "../support/until.mjs";
 
-const KILLS = 20;
+const KILLS = scaled(4);
 const TOPICS = 4;
 const SHARDS = 4;
 

@@ -16,16 +16,16 @@ const INTERNAL = 13;
 
 const from = (cursor, ...groups) => groups.map((group) => ({ topic: envelopes.groupTopic(group), cursor }));
 
+let deployment;
+let client;
+before(async () => {
+  deployment = await Deployment.start({ shards: 4, testBuild: true });
+  client = connect(deployment.url);
+});
+after(() => deployment?.stop());
+
 for (const [name, transport] of Object.entries(TRANSPORTS)) {
   describe(`Subscribe over ${name}`, () => {
-    let deployment;
-    let client;
-    before(async () => {
-      deployment = await Deployment.start({ shards: 4, testBuild: true });
-      client = connect(deployment.url);
-    });
-    after(() => deployment?.stop());
-
     const publish = async (group, text) =>
       (await client.publish.publish({ envelopes: [envelopes.groupMessage(group, text)] })).envelopeMetas[0];
     const open = async () => {

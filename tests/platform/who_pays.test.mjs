@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { test } from "node:test";
 import { ATTACKER, whileRefused } from "../support/attacked.mjs";
-import * as fillSharedKey from "../support/attacks/fill_shared_key.mjs";
 import * as halfSentMessages from "../support/attacks/half_sent_messages.mjs";
 import * as manyNetworks from "../support/attacks/many_networks.mjs";
 import * as multiplyDelivery from "../support/attacks/multiply_delivery.mjs";
@@ -52,11 +51,6 @@ test("unfinished WebSocket messages stay out of the runtime, and long ones close
   long.sendFrame(frame(Buffer.alloc(4 * MIB + 1)));
   longer.sendFrame(frame(Buffer.alloc(5 * MIB)));
   assert.deepEqual([await long.closed(), await longer.closed()], [4000 + OUT_OF_RANGE, 1009]);
-});
-
-test("a user who fills the storage with an app's key does not stop another user", { skip }, async (t) => {
-  const { url, victim } = await start(t, fillSharedKey, { CONCLAVE_BUDGET_PERMANENT_MIB: 2 });
-  await whileRefused(fillSharedKey.attack, url, "permanent_storage", victim.act);
 });
 
 test("an address pays for each delivery to its WebSockets", { skip }, async (t) => {

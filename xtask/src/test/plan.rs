@@ -41,7 +41,6 @@ const WAITING: &[&str] = &[
     "platform/backup",
     "platform/durability",
     "platform/history",
-    "platform/streams_killed",
     "release/check",
     "release/dev",
 ];
