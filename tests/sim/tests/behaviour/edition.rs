@@ -79,7 +79,6 @@ mod thorough {
     use std::process::Command;
 
     use super::*;
-    use crate::scale;
 
     /// The tests that do not run again, by a part of their names.
     const LEFT_OUT: &[&str] = &[
@@ -96,17 +95,26 @@ mod thorough {
         "two_thousand_five_hundred_envelopes",
         // It measures certified posts, whose topics have 16-byte ids.
         "fifty_thousand_posts_a_day",
+        // These only repeat, with many faults or many rows, what other tests do once. Neither depends on the edition.
+        "_at_any_",
+        "push_load::",
+        "a_caller_at_its_limits_of_recipients",
+        "a_catch_up_pauses",
+        "a_crash_during_a_backup",
+        "a_pass_skips_unexpired_rows",
+        "counting_adds_no_call",
+        "every_call_may_be_lost",
+        "every_step_of_a_backup",
+        "nothing_is_ever_stored_at_or_below",
+        "snapshots_that_are_taken_far_apart",
+        "whatever_happens_a_stream_shows",
     ];
-
-    /// The tests that repeat their work with a fault at each step. Only a scaled run has time to run them again.
-    const SWEEPS: &str = "_at_any_";
 
     #[test]
     fn the_behaviour_tests_pass_in_the_newest_edition_too() {
-        let left_out = LEFT_OUT.iter().copied().chain((scale() == 1).then_some(SWEEPS));
         let output = Command::new(env::current_exe().expect("this program"))
             .args(["behaviour::", "--test-threads", "1", "--quiet"])
-            .args(left_out.flat_map(|name| ["--skip", name]))
+            .args(LEFT_OUT.iter().flat_map(|name| ["--skip", name]))
             .env(NEWEST_VARIABLE, "1")
             .output()
             .expect("it starts");

@@ -195,13 +195,15 @@ fn topics_with_little_history_do_not_wait_for_those_with_much() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
         let groups = spread(&world, 6);
-        for n in 0..1_500u32 {
-            world.say(&groups[0], &n.to_string());
+        let say_300 = |group, first: u32| {
+            let messages = (first..first + 300).map(|n| message(group, &n.to_string()));
+            world.publish(messages.collect()).expect("published");
+        };
+        for first in (0..1_500).step_by(300) {
+            say_300(&groups[0], first);
         }
         for group in &groups[1..] {
-            for n in 0..300 {
-                world.say(group, &n.to_string());
-            }
+            say_300(group, 0);
         }
         let mut configuration = (*world.configuration()).clone();
         // Frames small enough that every turn fills one.
