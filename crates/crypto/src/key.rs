@@ -4,13 +4,9 @@
 use crate::{
     base64url, canonical_json,
     hook::{self, Operation},
-    tables::{SealingTable, VerifyingTable},
     x25519,
 };
-use curve25519_dalek::{
-    edwards::{CompressedEdwardsY, EdwardsPoint},
-    scalar::Scalar,
-};
+use curve25519_dalek::{edwards::CompressedEdwardsY, scalar::Scalar};
 use ed25519_dalek::{Signer, SigningKey, Verifier, VerifyingKey};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use sha2::{Digest, Sha256};
@@ -121,32 +117,20 @@ impl PublicKey {
 
     /// Verifies `signature` over `message` with the cofactorless equation.
     ///
-    /// It encodes `[S]B - [k]A` and compares the bytes with `R` (RFC 8032, section 5.1.7), so `R` must be canonical. `R` may
+    /// `ed25519-dalek` encodes `[S]B - [k]A` and compares the bytes with `R` (RFC 8032, section 5.1.7), so `R` must be canonical. `R` may
     /// have small order, as the profile allows. [`PublicKey::from_bytes`] has rejected unreduced and small-order keys.
-    ///
-    /// `ed25519-dalek` does this, unless the key is used so often that it has a precomputed table. Both give the same verdict.
     ///
     /// # Errors
     ///
     /// Fails if the signature is invalid or the key is not a curve point.
     pub fn verify(&self, message: &[u8], signature: &Signature) -> Result<(), SignatureVerificationError> {
         hook::run(Operation::Verify(&self.0, message, &signature.0), || {
-            let is_valid = match VerifyingTable::of(self) {
-                Some(table) => table.accepts(message, signature),
-                None => self.accepts_without_table(message, signature),
-            };
-            is_valid.then_some(()).ok_or(SignatureVerificationError)
+            let signature = ed25519_dalek::Signature::from_bytes(&signature.0);
+            // Not `verify_strict`: it rejects an `R` of small order, which the profile allows.
+            VerifyingKey::from_bytes(&self.0)
+                .and_then(|key| key.verify(message, &signature))
+                .map_err(|_| SignatureVerificationError)
         })
-    }
-
-    pub(crate) fn accepts_without_table(&self, message: &[u8], signature: &Signature) -> bool {
-        let signature = ed25519_dalek::Signature::from_bytes(&signature.0);
-        // Not `verify_strict`: it rejects an `R` of small order, which the profile allows.
-        VerifyingKey::from_bytes(&self.0).is_ok_and(|key| key.verify(message, &signature).is_ok())
-    }
-
-    pub(crate) fn point(&self) -> Option<EdwardsPoint> {
-        CompressedEdwardsY(self.0).decompress()
     }
 
     /// Returns the X25519 key for sealing (the point's `u` coordinate), or `None` if the key is not a curve point.
@@ -161,13 +145,7 @@ impl PublicKey {
 
     /// Returns the X25519 agreement of `secret` with [`PublicKey::x25519`], or `None` if the key is not a curve point.
     pub fn shared_secret(&self, secret: &[u8; 32]) -> Option<Zeroizing<[u8; 32]>> {
-        match SealingTable::of(self) {
-            // The result is never zero, because a `PublicKey` does not have small order.
-            Some(table) => hook::run(Operation::SharedSecret(secret, table.x25519_key()), || {
-                Some(table.times(secret))
-            }),
-            None => x25519::shared_secret(secret, &self.x25519()?),
-        }
+        x25519::shared_secret(secret, &self.x25519()?)
     }
 }
 

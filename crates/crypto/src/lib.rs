@@ -48,7 +48,6 @@ mod schema_error;
 pub mod sealed_body;
 pub mod signed_message;
 pub mod sort;
-mod tables;
 pub mod timestamp;
 pub mod user;
 pub mod wire_version;

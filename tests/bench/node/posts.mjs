@@ -13,7 +13,7 @@ export async function posts(machine) {
     [10, 30, 3, 2.7],
   ]) {
     const conversation = await Conversation.apart(machine, members);
-    // WebAssembly starts unoptimised, and the keys have no tables yet.
+    // WebAssembly starts unoptimised.
     await conversation.post(isQuick ? count : warmUp);
     await repeatNearGoal(async () => {
       const turns = [];
