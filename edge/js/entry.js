@@ -3,13 +3,21 @@
 
 /** @import { AppLogin } from "./index.js" */
 import wasmModule from "./index_bg.wasm";
-import { __wbg_reset_state, handleFetch, handleSuspension, initSync } from "./index.js";
+import { __wbg_reset_state, handleFetch, handleSuspension, initSync, logPanics } from "./index.js";
 import { lostResponse } from "./http.js";
 import { InstanceWatch, ensureInstance, replaceInstanceWith } from "./instance.js";
 import { objectClass } from "./object.js";
 
-replaceInstanceWith(__wbg_reset_state);
-initSync({ module: wasmModule });
+/** Makes an instance, and undoes what the crate `worker` does at its start. That includes changing a global, which the app may share. */
+function start(/** @type {() => void} */ instantiate) {
+  const limit = Reflect.get(Error, "stackTraceLimit");
+  instantiate();
+  Reflect.set(Error, "stackTraceLimit", limit);
+  logPanics();
+}
+
+replaceInstanceWith(() => start(__wbg_reset_state));
+start(() => initSync({ module: wasmModule }));
 
 export const ConclaveSequencer = objectClass("sequencer", "ConclaveSequencer");
 export const ConclaveShard = objectClass("shard", "ConclaveShard");

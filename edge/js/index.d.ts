@@ -2,6 +2,7 @@
 
 export function initSync(options: { module: WebAssembly.Module }): void;
 export function __wbg_reset_state(): void;
+export function logPanics(): void;
 export function handleFetch(
   request: Request,
   env: unknown,

@@ -16,7 +16,7 @@
 //
 // xtask/src/build/glue.rs makes the glue pass each new instance's exports through `guardExports`.
 //
-// This replaces the recovery of `worker-build`, which leaves running requests hanging. Here they fail within 20 ms.
+// Decision 0001 says why we do not use the recovery of the crate `worker`.
 
 let generation = 0;
 let lost = false;

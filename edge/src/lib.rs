@@ -14,7 +14,7 @@
 //! - [`bindings`] imports the JavaScript functions that `worker` lacks.
 //! - `failure` adds requests that fail on purpose, in test builds only.
 //!
-//! A panic makes the WebAssembly instance unusable. `edge/js/instance.js` then replaces it and fails all running calls.
+//! A panic makes the WebAssembly instance unusable. [`panics`] logs it, and `edge/js/instance.js` replaces the instance and fails all running calls.
 
 mod app_login;
 mod authentication;
@@ -36,6 +36,7 @@ mod object;
 mod object_platform;
 mod operator;
 mod outbound;
+mod panics;
 mod platform;
 mod recording;
 mod requests;

@@ -48,6 +48,7 @@ const PROBES = {
   "/suspend": (env, user, ctx) => suspendUser(user, env, ctx).then(() => "done", String),
   "/resume": (env, user, ctx) => resumeUser(user, env, ctx).then(() => "done", String),
   "/microtask": () => String(queueMicrotask),
+  "/stack-limit": () => String(Error.stackTraceLimit),
 };
 export default {
   async fetch(request, env, ctx) {
@@ -127,6 +128,7 @@ describe("the backend in an app's own Worker", () => {
     for (const target of ["/", "/verify/", "/metrics", health, `/conclaves${health}`, "/conclave/", "/conclave/docs/"])
       assert.equal(await (await app.fetch(target)).text(), "Your app", target);
     assert.match(await probe("/microtask"), /\[native code\]/);
+    assert.equal(await probe("/stack-limit"), "10");
   });
 
   test("serves the page that checks a file, with its policy, and without links into the app", async () => {

@@ -118,8 +118,10 @@ fn is_key_of(der: &[u8], kind: KeyKind) -> bool {
 }
 
 fn is_rsa_key(key: &[u8]) -> bool {
-    <[UintRef<'_>; 2]>::from_der(key)
-        .is_ok_and(|[modulus, exponent]| is_usable_rsa(modulus.as_bytes(), exponent.as_bytes()))
+    matches!(
+        Vec::<UintRef<'_>>::from_der(key).as_deref(),
+        Ok([modulus, exponent]) if is_usable_rsa(modulus.as_bytes(), exponent.as_bytes())
+    )
 }
 
 #[cfg(test)]

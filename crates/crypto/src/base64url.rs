@@ -67,7 +67,7 @@ impl From<base64::DecodeError> for Base64UrlError {
         match error {
             base64::DecodeError::InvalidByte(offset, byte) => Self::Character { offset, byte },
             base64::DecodeError::InvalidLength(characters) => Self::Length { characters },
-            base64::DecodeError::InvalidLastSymbol(..) => Self::UnusedBits,
+            base64::DecodeError::InvalidLastSymbol { .. } => Self::UnusedBits,
             // The library reports a trailing `=` as invalid padding, not as an invalid byte.
             base64::DecodeError::InvalidPadding => Self::UnusedBits,
         }

@@ -3,7 +3,7 @@
 //! The library is generic, so it is compiled with the settings of the crate that calls it. These functions make that this
 //! crate, which the client optimises for speed.
 
-use chacha20poly1305::{AeadInPlace, ChaCha20Poly1305, KeyInit};
+use chacha20poly1305::{AeadInOut, ChaCha20Poly1305, KeyInit};
 
 /// Encrypts `buffer` and appends the 16-byte tag.
 ///

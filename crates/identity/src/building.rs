@@ -42,7 +42,7 @@ impl Signer for Account {
 
     fn sign(&self, text: &str) -> Signature {
         let hash = personal_message_hash(text.as_bytes());
-        let (signature, recovery) = self.0.sign_prehash_recoverable(&hash).expect("a hash");
+        let (signature, recovery) = self.0.sign_prehash_recoverable(&hash);
         Signature::Erc191(wire::RecoverableEcdsaSignature {
             bytes: [&signature.to_bytes()[..], &[27 + recovery.to_byte()]]
                 .concat()
@@ -100,7 +100,7 @@ impl Passkey {
     }
 
     fn key(&self) -> Vec<u8> {
-        self.0.verifying_key().to_encoded_point(true).as_bytes().to_vec()
+        self.0.verifying_key().to_sec1_point(true).as_bytes().to_vec()
     }
 }
 

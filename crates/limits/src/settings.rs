@@ -123,7 +123,7 @@ impl RateSettings {
 
 fn parse_rates(text: &str) -> Result<Rates, String> {
     let rates = text.parse::<Rates>().map_err(|error| error.to_string())?;
-    if rates.iter().any(|rate| rate.count() > u32::MAX.into()) {
+    if rates.iter().any(|rate| rate.count() > u64::from(u32::MAX)) {
         return Err(format!("has a count above {}", u32::MAX));
     }
     Ok(rates)

@@ -159,7 +159,7 @@ pub(crate) fn new_key(randomness: &mut dyn Randomness) -> SigningKey {
 }
 
 pub(crate) fn public_key(key: &SigningKey) -> Vec<u8> {
-    key.verifying_key().to_encoded_point(false).as_bytes().to_vec()
+    key.verifying_key().to_sec1_point(false).as_bytes().to_vec()
 }
 
 fn derive<const N: usize>(salt: &[u8], secret: &[u8], info: &[u8]) -> Option<[u8; N]> {

@@ -6,7 +6,7 @@
 
 use conclave_crypto::hook::{self, Operation};
 use conclave_crypto::signed_message::SIGNED_MESSAGE_BYTES_MAX;
-use hmac::{Hmac, Mac};
+use hmac::{Hmac, KeyInit as _, Mac};
 use sha2::{Digest, Sha256};
 
 use super::cipher::{ADDED_BYTES_MAX, Nonce, decrypt, encrypt, encrypted_length};

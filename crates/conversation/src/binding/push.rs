@@ -7,7 +7,7 @@ use std::fmt;
 use conclave_crypto::randomness::random_array;
 use conclave_crypto::{AgentKey, Randomness};
 use hkdf::Hkdf;
-use hmac::{Hmac, Mac};
+use hmac::{Hmac, KeyInit as _, Mac};
 use sha2::Sha256;
 
 use super::cipher::separated;

@@ -6,7 +6,7 @@ use conclave_conversation::binding::{
 use conclave_conversation::test_support::{Agent, Conversation, registry_key};
 use conclave_crypto::agent_card::AgentCardClaims;
 use conclave_crypto::{AgentCard, AgentId, AgentKey};
-use hmac::{Hmac, Mac};
+use hmac::{Hmac, KeyInit as _, Mac};
 use sha2::Sha256;
 
 /// Agents A and B of the test vectors in `conclave-crypto`, and a third one.

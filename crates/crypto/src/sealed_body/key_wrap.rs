@@ -1,6 +1,6 @@
 //! Wraps the content key with a shared secret: Concat KDF (RFC 7518 section 4.6), then AES key wrap (RFC 3394).
 
-use aes_kw::KekAes256;
+use aes_kw::{KeyInit, KwAes256};
 use sha2::{Digest, Sha256};
 use zeroize::Zeroizing;
 
@@ -28,8 +28,8 @@ pub(super) fn key_encryption_key(shared: &[u8; 32]) -> Zeroizing<[u8; 32]> {
 
 pub(super) fn wrap(key_encryption_key: &[u8; 32], content_key: &[u8; 32]) -> [u8; WRAPPED_KEY_LENGTH] {
     let mut wrapped = [0; WRAPPED_KEY_LENGTH];
-    KekAes256::from(*key_encryption_key)
-        .wrap(content_key, &mut wrapped)
+    KwAes256::new(key_encryption_key.into())
+        .wrap_key(content_key, &mut wrapped)
         .expect("32 bytes wrap into 40");
     wrapped
 }
@@ -39,8 +39,8 @@ pub(super) fn unwrap(
     wrapped: &[u8; WRAPPED_KEY_LENGTH],
 ) -> Option<Zeroizing<[u8; 32]>> {
     let mut content_key = Zeroizing::new([0; 32]);
-    KekAes256::from(*key_encryption_key)
-        .unwrap(wrapped, &mut *content_key)
+    KwAes256::new(key_encryption_key.into())
+        .unwrap_key(wrapped, &mut *content_key)
         .ok()?;
     Some(content_key)
 }

@@ -18,7 +18,7 @@ use crate::{
     signed_message::{BODY_BYTES_MAX, RECIPIENTS_MAX, SignedMessage},
     x25519,
 };
-use aes_gcm::{AeadInPlace, Aes256Gcm, KeyInit};
+use aes_gcm::{AeadInOut, Aes256Gcm, KeyInit};
 use encoding::{Bindings, EncodedSealedBody, Entry, Protected};
 use sha2::{Digest, Sha256};
 use std::{borrow::Borrow, fmt, rc::Rc};
@@ -181,7 +181,11 @@ impl Seal {
         };
         let protected = Protected::new(bindings, &self.entries);
         let tag = Aes256Gcm::new((&*self.content_key).into())
-            .encrypt_in_place_detached(&self.iv.into(), protected.text().as_bytes(), &mut salted)
+            .encrypt_inout_detached(
+                &self.iv.into(),
+                protected.text().as_bytes(),
+                salted.as_mut_slice().into(),
+            )
             .map_err(|_| SealedBodySealingError)?;
         let body = EncodedSealedBody {
             ciphertext: salted,
@@ -239,10 +243,10 @@ impl Seal {
         let commitment = body.protected.bindings().commitment;
         let mut salted = Zeroizing::new(body.ciphertext);
         Aes256Gcm::new(content_key.into())
-            .decrypt_in_place_detached(
+            .decrypt_inout_detached(
                 &body.iv.into(),
                 body.protected.text().as_bytes(),
-                &mut salted,
+                salted.as_mut_slice().into(),
                 &body.tag.into(),
             )
             .map_err(|_| SealedBodyOpeningError)?;

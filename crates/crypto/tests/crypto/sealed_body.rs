@@ -2,7 +2,7 @@
 
 use crate::support::hand_sealed::{HandSealed, entry_with_key, wrap};
 use crate::support::{gcm_collision::collision, sealing::*, *};
-use aes_gcm::{AeadInPlace, Aes256Gcm, KeyInit};
+use aes_gcm::{AeadInOut, Aes256Gcm, KeyInit};
 use conclave_crypto::{
     AgentCard, AgentId, AgentKey, PublicKey, SignedMessage, WIRE_VERSION,
     randomness::SeededRandomness,
@@ -286,7 +286,12 @@ fn one_ciphertext_for_two_content_keys_opens_for_neither() {
     for key in &keys {
         let mut plaintext = ciphertext.clone();
         Aes256Gcm::new(key.into())
-            .decrypt_in_place_detached(&hand.iv.into(), header.as_bytes(), &mut plaintext, &tag.into())
+            .decrypt_inout_detached(
+                &hand.iv.into(),
+                header.as_bytes(),
+                plaintext.as_mut_slice().into(),
+                &tag.into(),
+            )
             .expect("the ciphertext authenticates under both keys");
         plaintexts.push(plaintext);
     }

@@ -1,13 +1,6 @@
 //! Recovers the Ethereum account from a secp256k1 signature of a personal message (ERC-191).
 
-use k256::{
-    AffinePoint, ProjectivePoint, Scalar, U256,
-    ecdsa::{Signature, VerifyingKey},
-    elliptic_curve::{
-        ops::{Invert as _, LinearCombination as _, Reduce},
-        point::DecompressPoint as _,
-    },
-};
+use k256::ecdsa::{RecoveryId, Signature, VerifyingKey};
 use sha3::{Digest as _, Keccak256};
 
 use super::SignatureError;
@@ -45,36 +38,14 @@ pub(super) fn verify(hash: &[u8; 32], bytes: &[u8]) -> Result<MemberIdentifier, 
     };
     let signature =
         Signature::from_slice(scalars).map_err(|_| SignatureError::Unreadable("r or s is out of range"))?;
-    // Normalise to the low s. Negating s flips the parity of the point R.
-    let (signature, odd) = match signature.normalize_s() {
-        Some(low) => (low, !odd),
-        None => (signature, odd),
-    };
-    let key = recover(hash, &signature, odd).ok_or(SignatureError::Wrong("an account's"))?;
+    let key = VerifyingKey::recover_from_prehash(hash, &signature, RecoveryId::new(odd, false))
+        .map_err(|_| SignatureError::Wrong("an account's"))?;
     Ok(MemberIdentifier::Ethereum(address_of(&key)))
-}
-
-/// Solves r·Q = s·R - z·G for the key Q, where R has x = r and a y of the given parity (SEC 1, section 4.1.6).
-///
-/// The library's own recovery also verifies the signature with the recovered key. That doubles the time and cannot
-/// fail, because it checks this same equation.
-fn recover(hash: &[u8; 32], signature: &Signature, odd: bool) -> Option<VerifyingKey> {
-    let (r, s) = signature.split_scalars();
-    let z = <Scalar as Reduce<U256>>::reduce_bytes(&(*hash).into());
-    let point = Option::<AffinePoint>::from(AffinePoint::decompress(&r.to_bytes(), u8::from(odd).into()))?;
-    let r_inverse = *r.invert();
-    let key = ProjectivePoint::lincomb(
-        &ProjectivePoint::GENERATOR,
-        &-(r_inverse * z),
-        &ProjectivePoint::from(point),
-        &(r_inverse * *s),
-    );
-    VerifyingKey::from_affine(key.to_affine()).ok()
 }
 
 /// The last 20 bytes of the Keccak-256 of the key's coordinates.
 fn address_of(key: &VerifyingKey) -> EthereumAddress {
-    let point = key.to_encoded_point(false);
+    let point = key.to_sec1_point(false);
     // Skip the tag byte of the uncompressed point.
     let hash: [u8; 32] = Keccak256::digest(&point.as_bytes()[1..]).into();
     let mut address = [0; ADDRESS_BYTES];

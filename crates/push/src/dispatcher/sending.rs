@@ -114,7 +114,7 @@ impl Delivery {
             Answer::Rejected => Ending::Rejected,
             Answer::Mismatch => Ending::Mismatch,
             Answer::Terminal => Ending::Dead,
-            Answer::Transient | Answer::Missing if self.attempts < max_attempts.into() => return None,
+            Answer::Transient | Answer::Missing if self.attempts < u64::from(max_attempts) => return None,
             Answer::Missing if self.misses == self.attempts => Ending::Dead,
             Answer::Transient | Answer::Missing => Ending::Failed,
         })

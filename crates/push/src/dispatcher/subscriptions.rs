@@ -181,7 +181,7 @@ impl Dispatcher {
 
     fn check_room(&self, sql: &impl Sql, plan: &Plan, update: &Update) -> Result<(), Failure> {
         let max = self.settings.max_topics;
-        if plan.after(plan.recipient.topic_count) > max.into() {
+        if plan.after(plan.recipient.topic_count) > u64::from(max) {
             return Err(exhausted(format!("a recipient may have {max} topics")));
         }
         let max = self.limit(ACCOUNT_SUBSCRIPTIONS_MAX.max(max).into(), &update.payer);

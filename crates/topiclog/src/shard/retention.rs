@@ -155,7 +155,7 @@ impl Retention {
                 if is_past(expiry_ns) {
                     // A group's newest envelope is the only record of its last publish, so it stays until the group is idle.
                     let idle_at_ns = rows::nanos(row, 5)?.saturating_add(idle_ns.unwrap_or(0));
-                    if row.unsigned(4)? > KEPT_HEAD_BYTES.into() && is_past(idle_at_ns) {
+                    if row.unsigned(4)? > u64::from(KEPT_HEAD_BYTES) && is_past(idle_at_ns) {
                         sql.execute(DELETE_LARGE, &key[..1])?;
                     } else {
                         sql.execute(DELETE, &key)?;

@@ -9,7 +9,7 @@ use conclave_proto::{
 };
 use conclave_push::dispatcher::WAITING_MAX;
 use conclave_topiclog::{CallContext, platform::ObjectName};
-use hmac::{Hmac, Mac as _};
+use hmac::{Hmac, KeyInit as _, Mac as _};
 
 use super::{
     client::*,

@@ -2,7 +2,7 @@
 
 use aes_gcm::aes::{
     Aes256,
-    cipher::{BlockEncrypt, KeyInit},
+    cipher::{BlockCipherEncrypt, KeyInit},
 };
 
 /// A ciphertext of four blocks, and the tag it has under both keys. The tags differ by a polynomial in the two hash

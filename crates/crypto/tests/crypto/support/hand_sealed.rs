@@ -1,7 +1,7 @@
 //! A second, simple implementation of sealing, which lets a test break one rule at a time.
 
-use aes_gcm::{AeadInPlace, Aes256Gcm, KeyInit};
-use aes_kw::KekAes256;
+use aes_gcm::{AeadInOut, Aes256Gcm, KeyInit};
+use aes_kw::KwAes256;
 use conclave_crypto::{AgentCard, AgentId, MessageId, base64url, x25519};
 use sha2::{Digest, Sha256};
 
@@ -80,7 +80,11 @@ impl HandSealed {
     pub(crate) fn seal(&self) -> Vec<u8> {
         let mut ciphertext = self.salted.clone();
         let tag = Aes256Gcm::new((&self.content_keys[0]).into())
-            .encrypt_in_place_detached(&self.iv.into(), self.protected().as_bytes(), &mut ciphertext)
+            .encrypt_inout_detached(
+                &self.iv.into(),
+                self.protected().as_bytes(),
+                ciphertext.as_mut_slice().into(),
+            )
             .unwrap();
         self.around(&ciphertext, &tag.into())
     }
@@ -132,6 +136,8 @@ pub(crate) fn wrap(shared: &[u8; 32], content_key: &[u8; 32]) -> [u8; 40] {
     input.extend_from_slice(b"\0\0\0\x0eECDH-ES+A256KW\0\0\0\0\0\0\0\0\0\0\x01\0");
     let key: [u8; 32] = Sha256::digest(&input).into();
     let mut wrapped = [0; 40];
-    KekAes256::from(key).wrap(content_key, &mut wrapped).unwrap();
+    KwAes256::new(&key.into())
+        .wrap_key(content_key, &mut wrapped)
+        .unwrap();
     wrapped
 }
