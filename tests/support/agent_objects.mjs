@@ -5,8 +5,10 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import fs from "node:fs";
 import http from "node:http";
+import net from "node:net";
 import path from "node:path";
 import { createInterface } from "node:readline";
+import { pipeline } from "node:stream";
 import { build } from "esbuild";
 import { v8FlagsOfEnvironment, writeRuntime } from "../../apps/cli/shared/runtime_config.mjs";
 import { entryPointsOf } from "../../www/build/entry_points.mjs";
@@ -20,7 +22,9 @@ const BACKEND_CLASSES = ["ConclaveRegistry", "ConclaveSequencer", "ConclaveShard
 export class AgentObjects {
   #folder = temporaryFolder();
   /** It closes no idle connection, so no request can meet one that is just closing. */
-  #front = http.createServer({ keepAliveTimeout: 0 }, (request, response) => this.#forward(request, response));
+  #front = http
+    .createServer({ keepAliveTimeout: 0 }, (request, response) => this.#forward(request, response))
+    .on("upgrade", (request, client) => this.#forwardSocket(request, client));
   #config = "";
   #port = 0;
   /** @type {import("node:child_process").ChildProcess | undefined} */
@@ -145,5 +149,17 @@ export class AgentObjects {
     );
     onward.on("error", () => response.destroy());
     request.pipe(onward);
+  }
+
+  /**
+   * Without this, an endpoint waits ten seconds for its WebSocket to a backend in the Worker, and then uses HTTP.
+   * @param {http.IncomingMessage} request @param {import("node:stream").Duplex} client
+   */
+  #forwardSocket({ url, headers }, client) {
+    const onward = net.connect({ host: "127.0.0.1", port: this.#port, noDelay: true });
+    const fields = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
+    onward.write(`GET ${url} HTTP/1.1\r\n${fields.join("")}\r\n`);
+    // Expected: the connection breaks when workerd is killed.
+    pipeline(client, onward, client, () => undefined);
   }
 }
