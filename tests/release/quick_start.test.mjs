@@ -306,6 +306,10 @@ describe("the quick start", () => {
     await page.close();
 
     const [worker] = device.serviceWorkers();
+    // The init script does not reach the worker. Without a subscription, each push would try the real service for up to 20 seconds.
+    await worker.evaluate((endpoint) => {
+      PushManager.prototype.getSubscription = async () => ({ endpoint });
+    }, subscription.toJSON().endpoint);
     // Chromium forgets a notification that is listed while it is being shown. So the test looks only when every push has ended.
     await worker.evaluate(() => {
       const { waitUntil } = ExtendableEvent.prototype;
