@@ -66,7 +66,7 @@ export const MISTAKES = {
     right: "!isConversationFull(thrown)",
     wrong: "true",
     foundBy: "reports do not grow with an absence",
-    seed: 11,
+    seed: 14,
   },
   "a-later-ending-replaces-the-first": {
     file: "apps/approvals/src/asking/rules/asked.ts",
@@ -150,7 +150,7 @@ export const MISTAKES = {
     right: "directory.stopStoring(user, devices);",
     wrong: "",
     foundBy: "an erased user stays erased",
-    seed: 6,
+    seed: 10,
   },
   "an-erased-user-still-pays": {
     file: "apps/approvals/src/asking/erasure.ts",
@@ -178,7 +178,7 @@ export const MISTAKES = {
     right: "writeOnce(address, hash,",
     wrong: "writeOnce(address, crypto.randomUUID(),",
     foundBy: "a message arrives at most once, and in order",
-    seed: 38,
+    seed: 52,
   },
   "a-view-misses-a-certification": {
     file: "web-client/ts/app/conversations/views.ts",
@@ -276,7 +276,7 @@ export const MISTAKES = {
     right: "this.#untilLeft(signal)",
     wrong: "",
     foundBy: "a sign-out leaves no post unsent",
-    seed: 5,
+    seed: 8,
   },
   "one-quota-fills-every-view": {
     file: "web-client/ts/app/conversations/view.ts",
