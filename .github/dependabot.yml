@@ -1,6 +1,6 @@
 # Updates come once a month and in groups, because a run of CI takes most of an hour. A major version gets a pull request of
 # its own, so that it does not hold up the others. A new version waits a week, in which a malicious one is usually withdrawn.
-# Security updates do not wait.
+# Security updates do not wait. If a package must stay behind, `heldBack` in its package.json gives the reason: read it before you merge.
 version: 2
 updates:
   - package-ecosystem: cargo
@@ -10,40 +10,45 @@ updates:
     cooldown:
       default-days: 7
     # Run `npm run notices` on such a pull request.
-    # Most crates are below 1.0, where a minor version breaks code. Change Cargo.toml by hand.
-    versioning-strategy: lockfile-only
     groups:
       crates:
         patterns: ["*"]
+        update-types: [minor, patch]
     ignore:
       # Later versions bring in ICU (decision 0044).
       - dependency-name: idna_adapter
 
   # The shipped packages must depend on the versions that the root tests, so they change together.
   - package-ecosystem: npm
-    # tests/xmtp is left out: it pins one nightly build of XMTP's SDK together with its bindings.
     directories:
       - /
       - /apps/agent
       - /apps/cli
-      - /apps/cli/init/templates/plain
-      - /apps/cli/init/templates/react
+      - /apps/cli/init/templates/*
+      - /examples/approval-hooks
+      - /examples/xmtp-bridge
+      - /examples/xmtp-hello
       - /tests/logins
+      - /tests/oracles/identity
       - /tests/sdks
-    # That folder pins old bundlers on purpose.
+      - /tests/xmtp
+    # That folder pins only the oldest versions that the client supports.
     exclude-paths: ["tests/oldest/**"]
     schedule:
       interval: monthly
     cooldown:
       default-days: 7
     groups:
+      # These depend on exact versions of each other, which you may have to match by hand.
+      cloudflare:
+        patterns: ["@cloudflare/vite-plugin", workerd, wrangler]
       packages:
         patterns: ["*"]
         update-types: [minor, patch]
-    ignore:
-      # tests/oldest and tests/runtimes pin old versions of these on purpose.
-      - dependency-name: node
-      - dependency-name: typescript
+      # One pull request for each package, which changes every folder that names it.
+      major:
+        group-by: dependency-name
+        update-types: [major]
 
   - package-ecosystem: pip
     directories: ["/apps/python", "/tests/support/callers"]
