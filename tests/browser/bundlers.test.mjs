@@ -6,7 +6,6 @@ import fs from "node:fs";
 import path from "node:path";
 import { after, describe, test } from "node:test";
 import { promisify } from "node:util";
-import DevServer from "webpack-dev-server";
 import { loadOldest } from "../oldest/load.mjs";
 import { watch } from "../support/browser.mjs";
 import { makeProject, serve } from "../support/project.mjs";
@@ -63,12 +62,14 @@ function esbuildOptions(folder) {
   return { absWorkingDir: folder, entryPoints, bundle: true, format: "esm", splitting: true, outdir: "dist" };
 }
 
+const LOADERS = { current: (id) => import(id), oldest: loadOldest };
+
 /** By the name in the README. `build` writes the folder `dist`, and `develop` starts the dev server. */
 const BUNDLERS = {
   Vite: {
     files: { "index.html": page("/app.js") },
     build: (vite, folder) => vite.build({ ...viteOptions(folder), base: "./" }),
-    async develop(vite, folder, options = {}) {
+    async develop(vite, folder, _age, options = {}) {
       const server = await vite.createServer({ ...viteOptions(folder), server: LOCAL, ...options });
       await server.listen();
       return { port: server.httpServer.address().port, stop: () => server.close() };
@@ -82,7 +83,8 @@ const BUNDLERS = {
       const stats = await promisify(webpack)({ ...webpackOptions(folder, "production"), optimization });
       assert.ok(!stats.hasErrors(), stats.toString("errors-only"));
     },
-    async develop(webpack, folder) {
+    async develop(webpack, folder, age) {
+      const { default: DevServer } = await LOADERS[age]("webpack-dev-server");
       const quiet = { stats: "errors-only", infrastructureLogging: { level: "warn" } };
       const compiler = webpack({ ...webpackOptions(folder, "development"), ...quiet });
       const server = new DevServer({ ...LOCAL, static: path.join(folder, "dist") }, compiler);
@@ -152,12 +154,14 @@ describe("the packed package in an app", () => {
   };
 
   for (const [name, { files, build, develop }] of Object.entries(BUNDLERS)) {
-    for (const [age, load] of Object.entries({ current: (id) => import(id), oldest: loadOldest })) {
+    for (const [age, load] of Object.entries(LOADERS)) {
       const id = name.toLowerCase();
       const bundler = () => load(id).then((module) => module.default ?? module);
 
       test(`built by the ${age} ${name}, under the README's Content Security Policy`, async () => {
-        if (age === "oldest") assert.equal((await bundler()).version, `${oldest(name)}.0`);
+        // npm decides which of the two versions lies at the root, and an update can swap them.
+        const { version } = await bundler();
+        assert.equal(version === `${oldest(name)}.0`, age === "oldest", `this is ${name} ${version}`);
         const { path: folder } = project({ "app.js": APP, ...files });
         await build(await bundler(), folder, age);
         const headers = { "content-security-policy": policy(suite.deployment.url) };
@@ -166,7 +170,7 @@ describe("the packed package in an app", () => {
 
       test(`served by the ${age} ${name} during development`, async () => {
         const { path: folder } = project({ "app.js": APP, ...files });
-        await developed(await develop(await bundler(), folder), `${age}-${id}-dev`);
+        await developed(await develop(await bundler(), folder, age), `${age}-${id}-dev`);
       });
     }
   }
@@ -179,7 +183,8 @@ describe("the packed package in an app", () => {
       "web/app.js": APP,
       "web/index.html": files["index.html"],
     });
-    const start = async (options) => develop(await loadOldest("vite"), path.join(workspace.path, "web"), options);
+    const start = async (options) =>
+      develop(await loadOldest("vite"), path.join(workspace.path, "web"), "oldest", options);
     // `actual` is the text on the page.
     await assert.rejects(developed(await start(), "workspace"), ({ actual }) => actual.includes(VITE_LINE));
     await developed(await start(new Function(`return { ${VITE_LINE} }`)()), "workspace");

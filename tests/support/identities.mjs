@@ -3,8 +3,8 @@
 
 /** @import { Case, Fields } from "./messages.js" */
 import { createHash, createPrivateKey, generateKeyPairSync, randomBytes, sign } from "node:crypto";
-import { bytesToNumberLE, numberToBytesLE } from "@noble/curves/abstract/utils";
-import { ed25519, ed25519ph } from "@noble/curves/ed25519";
+import { bytesToNumberLE, numberToBytesLE } from "@noble/curves/utils.js";
+import { ed25519, ed25519ph } from "@noble/curves/ed25519.js";
 import { generatePrivateKey, privateKeyToAccount } from "viem/accounts";
 import { variableLength } from "./envelopes.mjs";
 import { encode } from "./wire.mjs";
@@ -86,7 +86,7 @@ export function installation() {
  * @param {Installation} own @returns {Installation}
  */
 export function withRandomNonce(own) {
-  const order = ed25519.CURVE.n;
+  const order = ed25519.Point.Fn.ORDER;
   const { scalar } = ed25519.utils.getExtendedPublicKey(own.seed);
   /** @param {...Uint8Array} parts */
   const sha512 = (...parts) => createHash("sha512").update(Buffer.concat(parts)).digest();
@@ -95,7 +95,7 @@ export function withRandomNonce(own) {
     ...own,
     sign: async (text) => {
       const nonce = bytesToNumberLE(randomBytes(64)) % order;
-      const point = ed25519.ExtendedPoint.BASE.multiply(nonce).toRawBytes();
+      const point = ed25519.Point.BASE.multiply(nonce).toBytes();
       const challenge = bytesToNumberLE(sha512(domain, point, own.key, sha512(utf8(text))));
       const bytes = new Uint8Array([...point, ...numberToBytesLE((nonce + challenge * scalar) % order, 32)]);
       return { signature: { case: "installationKey", value: { bytes, publicKey: own.key } } };

@@ -4,7 +4,7 @@
 /** @import { Agent, Card } from "./agents.mjs" */
 /** @import { Envelope } from "./messages.js" */
 import { createCipheriv, createDecipheriv, createHash, createHmac, hkdfSync, randomBytes, sign } from "node:crypto";
-import { edwardsToMontgomeryPriv, edwardsToMontgomeryPub, x25519 } from "@noble/curves/ed25519";
+import { ed25519, x25519 } from "@noble/curves/ed25519.js";
 import { claimsOf, invitationTopic } from "./agents.mjs";
 import { connect } from "./clients.mjs";
 import { groupTopic, privateMessage } from "./envelopes.mjs";
@@ -82,7 +82,7 @@ export const seedOf = (agent) => Buffer.from(agent.privateKey.export({ format: "
  */
 export function secretOf(seed, otherKey, id) {
   return hkdf(
-    x25519.getSharedSecret(edwardsToMontgomeryPriv(seed), edwardsToMontgomeryPub(otherKey)),
+    x25519.getSharedSecret(ed25519.utils.toMontgomerySecret(seed), ed25519.utils.toMontgomery(otherKey)),
     domain("conversation-secret"),
     id,
   );
@@ -204,7 +204,7 @@ export function directKeys(agent, other) {
 export function inviterOf(receiver) {
   const ephemeralSecret = randomBytes(32);
   const ephemeral = x25519.getPublicKey(ephemeralSecret);
-  const shared = x25519.getSharedSecret(ephemeralSecret, edwardsToMontgomeryPub(receiver.key));
+  const shared = x25519.getSharedSecret(ephemeralSecret, ed25519.utils.toMontgomery(receiver.key));
   const key = hkdf(shared, domain("invitation-key"), ephemeral, receiver.key);
   const topic = invitationTopic(receiver.idBytes);
   /** `signer` signs an invitation that claims to come from `sender`. */

@@ -1,8 +1,8 @@
 // Writes crates/identity/tests/identity/vectors/differential.json; see README.md.
 import { createHash, createPrivateKey, createPublicKey, sign, verify } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
-import { ed25519ph } from "@noble/curves/ed25519";
-import { p256 } from "@noble/curves/p256";
+import { ed25519ph } from "@noble/curves/ed25519.js";
+import { p256 } from "@noble/curves/nist.js";
 import { hashMessage, recoverMessageAddress } from "viem";
 import { privateKeyToAccount } from "viem/accounts";
 
@@ -125,7 +125,7 @@ function passkeyVerifies(text, { public_key, signature, authenticator_data, clie
     const data = JSON.parse(new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(client_data_json));
     if (data === null || Array.isArray(data) || typeof data.origin !== "string") return false;
     if (data.challenge !== Buffer.from(text).toString("base64url")) return false;
-    const point = p256.ProjectivePoint.fromHex(hex(public_key)).toAffine();
+    const point = p256.Point.fromBytes(public_key).toAffine();
     const key = createPublicKey({
       format: "jwk",
       key: {
@@ -171,7 +171,7 @@ function passkeys() {
   };
   for (let index = 0; index < 30; index++) {
     const secret = draw();
-    const point = p256.ProjectivePoint.fromPrivateKey(secret);
+    const point = p256.Point.fromBytes(p256.getPublicKey(secret));
     const { x, y } = point.toAffine();
     const jwk = {
       kty: "EC",
@@ -189,12 +189,12 @@ function passkeys() {
       const signature = sign("sha256", signed, { key, dsaEncoding: "der" });
       return { public_key, signature, authenticator_data, client_data_json };
     };
-    const compressed = point.toRawBytes(true);
+    const compressed = point.toBytes(true);
     const data = { type: "webauthn.get", challenge, origin: "https://example.org", crossOrigin: false };
     const sound = assert(Buffer.from(JSON.stringify(data)), compressed);
     if (!add("sound", text, sound).valid) throw new Error("a sound assertion must verify");
-    add("uncompressed", text, { ...sound, public_key: point.toRawBytes(false) });
-    const { r, s } = p256.Signature.fromDER(hex(sound.signature));
+    add("uncompressed", text, { ...sound, public_key: point.toBytes(false) });
+    const { r, s } = p256.Signature.fromBytes(sound.signature, "der");
     add("the other s", text, { ...sound, signature: der(r, P256_ORDER - s) });
     add("compact", text, { ...sound, signature: Buffer.concat([bytesOf(r), bytesOf(s)]) });
     add("damaged signature", text, { ...sound, signature: damaged(sound.signature) });

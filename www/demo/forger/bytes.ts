@@ -1,5 +1,5 @@
-import { edwardsToMontgomeryPub, x25519 } from "@noble/curves/ed25519";
-import { concatBytes, utf8ToBytes } from "@noble/hashes/utils";
+import { ed25519, x25519 } from "@noble/curves/ed25519.js";
+import { concatBytes, utf8ToBytes } from "@noble/hashes/utils.js";
 
 import { fromBase64url, toBase64url } from "../../../web-client/ts/rules/util/base64url.js";
 import type { Member } from "../../../web-client/ts/rules/evidence/certified.js";
@@ -22,4 +22,4 @@ export const keyInfo = (purpose: string, conversationId: string) =>
 
 /** X25519 between a secret and a member's key. */
 export const agree = (secret: Uint8Array, { publicKey }: Member) =>
-  x25519.getSharedSecret(secret, edwardsToMontgomeryPub(fromBase64url(publicKey.x)));
+  x25519.getSharedSecret(secret, ed25519.utils.toMontgomery(fromBase64url(publicKey.x)));

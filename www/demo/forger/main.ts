@@ -4,9 +4,9 @@
  */
 import type { Address, AgentAddress, Endpoint } from "@conclave/client";
 import type { Backend } from "@conclave/client/backend";
-import { ed25519 } from "@noble/curves/ed25519";
-import { sha256 } from "@noble/hashes/sha2";
-import { randomBytes } from "@noble/hashes/utils";
+import { ed25519 } from "@noble/curves/ed25519.js";
+import { sha256 } from "@noble/hashes/sha2.js";
+import { randomBytes } from "@noble/hashes/utils.js";
 
 import { payloadOf, readDescriptor } from "../../../web-client/ts/rules/evidence/certified.js";
 import { encode, join } from "./bytes.js";
@@ -56,7 +56,7 @@ export async function forge(
     postId,
     sharnessVersion,
   };
-  const postIntentHash = `pit_${encode(sha256(`org.social-harness/client/v2/post-intent\0${JSON.stringify(postIntent)}`))}`;
+  const postIntentHash = `pit_${encode(sha256(join(`org.social-harness/client/v2/post-intent\0${JSON.stringify(postIntent)}`)))}`;
   const action = {
     anchorHash,
     conversationId,
@@ -67,7 +67,7 @@ export async function forge(
     previousRecordHash,
     sharnessVersion,
   };
-  const actionHash = sha256(`org.social-harness/client/v2/action\0${JSON.stringify(action)}`);
+  const actionHash = sha256(join(`org.social-harness/client/v2/action\0${JSON.stringify(action)}`));
   const proposal = JSON.stringify({ action, kind: "action_proposal", sharnessVersion });
 
   const { seed, secret } = await readSecrets(store, liar, conversationId, members);

@@ -1,11 +1,11 @@
 /** The two layers of encryption around a forged post. Both must be right, or the members would never get to see the lie. */
-import { aeskw, gcm } from "@noble/ciphers/aes";
-import { chacha20poly1305 } from "@noble/ciphers/chacha";
-import { x25519 } from "@noble/curves/ed25519";
-import { expand } from "@noble/hashes/hkdf";
-import { hmac } from "@noble/hashes/hmac";
-import { sha256 } from "@noble/hashes/sha2";
-import { randomBytes } from "@noble/hashes/utils";
+import { aeskw, gcm } from "@noble/ciphers/aes.js";
+import { chacha20poly1305 } from "@noble/ciphers/chacha.js";
+import { x25519 } from "@noble/curves/ed25519.js";
+import { expand } from "@noble/hashes/hkdf.js";
+import { hmac } from "@noble/hashes/hmac.js";
+import { sha256 } from "@noble/hashes/sha2.js";
+import { randomBytes } from "@noble/hashes/utils.js";
 
 import type { Member } from "../../../web-client/ts/rules/evidence/certified.js";
 import { fromBase64url } from "../../../web-client/ts/rules/util/base64url.js";

@@ -1,8 +1,8 @@
 /** Reads the liar's secrets from the liar's own store. The package has no API for that, so this imports its internals. */
 import type { Endpoint } from "@conclave/client";
-import { edwardsToMontgomeryPriv } from "@noble/curves/ed25519";
-import { hkdf } from "@noble/hashes/hkdf";
-import { sha256 } from "@noble/hashes/sha2";
+import { ed25519 } from "@noble/curves/ed25519.js";
+import { hkdf } from "@noble/hashes/hkdf.js";
+import { sha256 } from "@noble/hashes/sha2.js";
 
 import { fromBase64url } from "../../../web-client/ts/rules/util/base64url.js";
 import type { Member } from "../../../web-client/ts/rules/evidence/certified.js";
@@ -24,7 +24,7 @@ export async function readSecrets(store: string, liar: Endpoint, conversationId:
       ? fromBase64url(await read("watched_conversations", conversationId, "secret"))
       : hkdf(
           sha256,
-          agree(edwardsToMontgomeryPriv(seed), partner),
+          agree(ed25519.utils.toMontgomerySecret(seed), partner),
           undefined,
           keyInfo("conversation-secret", conversationId),
           32,
