@@ -15,7 +15,7 @@ use crate::{children, folders::empty, progress, stamp::Stamp, tools::Tools, work
 /// The package's folder in `target`.
 pub(crate) const PACKAGE_FOLDER: &str = "client-package";
 
-/// The licence notices of the crates and the library in the package. `npm run notices` writes them into `web-client`.
+/// The licence notices of the crates and the libraries in the package. `npm run notices` writes them into `web-client`.
 pub(super) const NOTICES: &str = "THIRD_PARTY_NOTICES.txt";
 
 /// Where packed packages go, below the target folder.
@@ -42,15 +42,15 @@ const MODULE_INPUTS: &[&str] = &[
     "xtask/src/build/wasm.rs",
 ];
 
-/// Copies the protobuf library into the compiled package.
-const BUNDLE_PROTOBUF: &str = "web-client/tools/bundle_protobuf.mjs";
+/// Copies the npm libraries into the compiled package.
+const BUNDLE_LIBRARIES: &str = "web-client/tools/bundle_libraries.mjs";
 
 /// The inputs of the package, including the module's stamp.
 const PACKAGE_INPUTS: &[&str] = &[
     "target/stamps/client-module",
     "package-lock.json",
     "web-client/ts",
-    BUNDLE_PROTOBUF,
+    BUNDLE_LIBRARIES,
     "web-client/tsconfig.json",
     "web-client/package.json",
     "web-client/README.md",
@@ -81,8 +81,8 @@ pub(super) fn build(workspace: &Workspace, tools: &Tools, options: Options) -> a
     progress::step("compiling the client's TypeScript");
     npm_package::compile(workspace, tools, "web-client", &package)?;
     children::run(
-        "bundling the protobuf library",
-        tools.node().arg(BUNDLE_PROTOBUF).arg(&dist),
+        "bundling the npm libraries",
+        tools.node().arg(BUNDLE_LIBRARIES).arg(&dist),
     )?;
     if !options.debug {
         npm_package::minify(workspace, tools, &dist)?;

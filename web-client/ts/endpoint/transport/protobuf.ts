@@ -1,6 +1,6 @@
 /**
  * The package must load without a bundler, so the build copies `@bufbuild/protobuf` and `generated/` into this one module
- * (`tools/bundle_protobuf.mjs`). Import them only from here. Each value that is listed adds to every app's download.
+ * (`tools/bundle_libraries.mjs`). Import them only from here. Each value that is listed adds to every app's download.
  */
 export type { DescField, DescMessage, DescMethod, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 export { create, fromBinary, ScalarType, toBinary } from "@bufbuild/protobuf";

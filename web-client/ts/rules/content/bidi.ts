@@ -2,7 +2,7 @@
  * Invisible controls can reorder a text, and only the drawn order shows whether they do. This file asks `bidi-js` in which order a screen
  * draws a line. Start at `drawn`. The classes are those of Unicode's bidirectional algorithm, https://www.unicode.org/reports/tr9/.
  *
- * The build copies the library into this module (`tools/bundle_protobuf.mjs`), so import nothing else here.
+ * The build copies the library into this module (`tools/bundle_libraries.mjs`), so import nothing else here.
  */
 import bidiFactory from "bidi-js";
 

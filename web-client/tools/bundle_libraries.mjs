@@ -1,6 +1,6 @@
 // A step of the client's build: puts `@bufbuild/protobuf` with the generated code, and `bidi-js`, each into the one script that imports it.
 //
-//     node web-client/tools/bundle_protobuf.mjs DIST
+//     node web-client/tools/bundle_libraries.mjs DIST
 //
 // A page may load the package without a bundler, and its workers then cannot import a package by its name (decision 0015).
 
