@@ -1,45 +1,15 @@
 //! The statuses that tell a caller to wait (RATE-040), or why its agent is refused.
 
+use std::time::Duration;
+
 use conclave_crypto::agent_proof::ProofError;
 use conclave_grpc_web::Status;
-use prost::Message;
+use conclave_proto::google::rpc::{ErrorInfo, RetryInfo, error_info::Entry};
+use prost::Message as _;
 
 const ERROR_INFO: &str = "type.googleapis.com/google.rpc.ErrorInfo";
 const RETRY_INFO: &str = "type.googleapis.com/google.rpc.RetryInfo";
 const CATEGORY: &str = "category";
-
-#[derive(Message)]
-struct ErrorInfo {
-    #[prost(string, tag = "1")]
-    reason: String,
-    #[prost(string, tag = "2")]
-    domain: String,
-    /// A map has the same encoding as a list of its entries.
-    #[prost(message, repeated, tag = "3")]
-    metadata: Vec<Entry>,
-}
-
-#[derive(Message)]
-struct Entry {
-    #[prost(string, tag = "1")]
-    key: String,
-    #[prost(string, tag = "2")]
-    value: String,
-}
-
-#[derive(Message)]
-struct RetryInfo {
-    #[prost(message, optional, tag = "1")]
-    retry_delay: Option<Duration>,
-}
-
-#[derive(Message)]
-struct Duration {
-    #[prost(uint64, tag = "1")]
-    seconds: u64,
-    #[prost(uint64, tag = "2")]
-    nanos: u64,
-}
 
 /// RESOURCE_EXHAUSTED with `google.rpc.ErrorInfo` and `google.rpc.RetryInfo`. It never names the caller.
 #[must_use]
@@ -52,10 +22,7 @@ pub fn rate_limited(category: &str, delay_ms: u64) -> Status {
             value: category.to_owned(),
         }],
     };
-    let retry_delay = Some(Duration {
-        seconds: delay_ms / 1_000,
-        nanos: delay_ms % 1_000 * 1_000_000,
-    });
+    let retry_delay = Duration::from_millis(delay_ms).try_into().ok();
     Status::resource_exhausted(format!("the {category} limit is reached; retry in {delay_ms} ms"))
         .with_detail(ERROR_INFO, error.encode_to_vec())
         .with_detail(RETRY_INFO, RetryInfo { retry_delay }.encode_to_vec())
@@ -97,10 +64,8 @@ fn with_reason(status: Status, reason: &str) -> Status {
 #[must_use]
 pub fn retry_delay_ms(status: &Status) -> Option<u64> {
     let delay = RetryInfo::decode(status.detail(RETRY_INFO)?).ok()?.retry_delay?;
-    delay
-        .seconds
-        .checked_mul(1_000)?
-        .checked_add(delay.nanos.div_ceil(1_000_000))
+    let nanoseconds = Duration::try_from(delay).ok()?.as_nanos();
+    nanoseconds.div_ceil(1_000_000).try_into().ok()
 }
 
 /// The category of a status from [`rate_limited`].
