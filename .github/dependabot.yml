@@ -15,7 +15,7 @@ updates:
         patterns: ["*"]
         update-types: [minor, patch]
     ignore:
-      # Later versions bring in ICU (decision 0044).
+      # edge/Cargo.toml says why.
       - dependency-name: idna_adapter
 
   # The shipped packages must depend on the versions that the root tests, so they change together.
