@@ -106,13 +106,28 @@ const STAND_INS: Readonly<Record<BidiClass, string>> = {
   unknown: "!",
 };
 
-/** The algorithm has rules for these characters themselves: the tab, brackets, embeddings and isolates. */
-const SPECIAL = /[\t()[\]{}\u202a\u202c\u202d\u2066-\u2069]/;
+/** The algorithm has rules for these characters themselves: the tab, brackets and embeddings. */
+const SPECIAL = /[\t()[\]{}\u202a\u202c\u202d]/;
 
-/** Returns all characters from left to right, also those in isolates. */
+/**
+ * Returns all characters from left to right, also those in isolates.
+ *
+ * The library searches back from each digit to a letter, and from the start of the line to each isolate. A hostile line would take
+ * quadratic time. So each isolate is drawn alone, and a digit is passed as two digits around the last letter, which changes no level.
+ */
 export function drawn(part: readonly Character[], base: Direction): Character[] {
-  const all = flat(part);
-  const line = all.map(({ text, type }) => (SPECIAL.test(text) ? text : STAND_INS[type])).join("");
-  const levels = bidi.getEmbeddingLevels(line, base === "L" ? "ltr" : "rtl");
-  return bidi.getReorderedIndices(line, levels).flatMap((at) => all[at] ?? []);
+  const line = part.map(({ text, type }) => (SPECIAL.test(text) ? text : STAND_INS[type]));
+  let letter = STAND_INS[base];
+  let padded = "";
+  const starts = part.map((character, at) => {
+    const start = padded.length;
+    if (isStrong(character)) letter = STAND_INS[character.type];
+    padded += character.type === "EN" ? `0${letter}0` : line[at];
+    return start;
+  });
+  const { levels, paragraphs } = bidi.getEmbeddingLevels(padded, base === "L" ? "ltr" : "rtl");
+  return bidi
+    .getReorderedIndices(line.join(""), { levels: Uint8Array.from(starts, (at) => levels[at] ?? 0), paragraphs })
+    .flatMap((at) => part[at] ?? [])
+    .flatMap((one) => (one.isolated.length > 0 ? [one, ...drawn(one.isolated, isolateDirection(one))] : one));
 }
