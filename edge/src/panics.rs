@@ -2,6 +2,8 @@
 //!
 //! The crate `worker` installs a panic hook that calls the runtime's `abortIsolate`. That ends the app that shares the isolate, and in a
 //! self-hosted workerd the whole process. `edge/js/instance.js` replaces only the instance (decision 0001).
+//!
+//! `worker` also gives `abortIsolate` to wasm-bindgen as its abort handler. That runs only in a build whose panics unwind, which ours do not.
 
 use wasm_bindgen::prelude::wasm_bindgen;
 use worker::console_error;

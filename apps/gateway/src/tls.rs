@@ -94,6 +94,10 @@ impl Certificate {
 }
 
 impl Files {
+    #[expect(
+        deprecated,
+        reason = "`ring` has no post-quantum key exchange, but `aws-lc` would add a large C build for each platform"
+    )]
     fn config(&self) -> Result<Arc<ServerConfig>, TlsError> {
         let chain = read("the certificate chain", &self.chain, |pem| {
             CertificateDer::pem_slice_iter(pem).collect::<Result<Vec<_>, _>>()
