@@ -18,8 +18,8 @@ pub(crate) use rust::install_component;
 
 use crate::{lock, workspace::Workspace};
 
-/// The minimum Node version for the tests, some of which run TypeScript. With an older one, the npm package `node` is used.
-pub(crate) const NODE_AT_LEAST: Version = Version(22, 18, 0);
+/// The minimum Node version for wrangler, and for the tests that run TypeScript. With an older one, the npm package `node` is used.
+pub(crate) const NODE_AT_LEAST: Version = Version(22, 19, 0);
 
 /// The Rust target of the Worker and the browser library.
 pub(crate) const WASM_TARGET: &str = "wasm32-unknown-unknown";
