@@ -1,5 +1,6 @@
 // Smoke tests of `wrangler dev` and of a dry-run deployment, from the repository's root. Both run the build
 // command of wrangler.toml. A deployment would replace quick builds, so this file needs release builds.
+// `wrangler dev` asks for quick builds, but xtask keeps release builds of the same sources.
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
