@@ -1,6 +1,6 @@
 //! The JavaScript functions that are imported by hand. Everything else goes through the crate `worker`.
 //!
-//! `worker` 0.8.7 has no synchronous transactions, random numbers or signature checks, and cannot know our RPC method.
+//! `worker` has no random numbers or signature checks, and cannot know our RPC method.
 //! It passes a socket's attachment through serde.
 //! The functions of `edge/js` replace its body streams and WebSocket events; the header of each file says why. Speed and
 //! size are not the reason (docs/decisions/0001-worker-build.md).
@@ -18,13 +18,6 @@ use crate::{
 extern "C" {
     /// A Durable Object's storage.
     pub(crate) type Storage;
-
-    /// Runs `body`, and undoes its writes if it throws.
-    #[wasm_bindgen(method, catch, js_name = transactionSync)]
-    pub(crate) fn transaction_sync(
-        this: &Storage,
-        body: &mut dyn FnMut() -> Result<(), JsValue>,
-    ) -> Result<(), JsValue>;
 
     /// The database in a [`Storage`].
     pub(crate) type SqlStorage;

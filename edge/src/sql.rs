@@ -65,15 +65,11 @@ impl Sql for Database {
     }
 
     fn transaction<T, E: From<SqlError>>(&self, body: impl FnOnce() -> Result<T, E>) -> Result<T, E> {
-        let mut body = Some(body);
         let mut outcome = None;
-        let storage: &bindings::Storage = self.storage.as_raw().unchecked_ref();
-        let finished = storage.transaction_sync(&mut || {
-            let result = body.take().map(|body| body());
-            let kept = matches!(result, Some(Ok(_)));
-            outcome = result;
-            // Throwing any value rolls the transaction back.
-            if kept { Ok(()) } else { Err(JsValue::NULL) }
+        // `worker` passes on only its own errors. Any of them rolls the transaction back.
+        let finished = self.storage.transaction_sync(|| match outcome.insert(body()) {
+            Ok(_) => Ok(()),
+            Err(_) => Err("the transaction is rolled back".into()),
         });
         match (outcome, finished) {
             (Some(Ok(value)), Ok(())) => Ok(value),
