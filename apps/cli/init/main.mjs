@@ -137,6 +137,8 @@ function writeApp(folder, template, variables, { required, optional }) {
   fs.writeFileSync(file(".dev.vars"), `${[...variables, ...QUIET_LOG].join("\n")}\n`);
 
   const { dependencies, devDependencies, ...rest } = readJson(file("package.json"));
+  // That note is for those who update the template.
+  delete rest.heldBack;
   writeJson(file("package.json"), {
     ...rest,
     dependencies: { ...required, ...dependencies },
