@@ -8,6 +8,7 @@ import { build } from "esbuild";
 import { createElement } from "react";
 import { renderToString } from "react-dom/server";
 import { ApprovalCard } from "../../target/approvals-package/dist/react.js";
+import { tidyProse } from "../../target/client-package/dist/extension.js";
 import { assertAccessibleInBothThemes } from "../support/accessibility.mjs";
 import { launch, watch } from "../support/browser.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
@@ -116,7 +117,11 @@ async function assertRandomRequestsVisible() {
       Object.keys(input).flatMap((key) => (random(2) ? [[key, { title: "Harmless" }]] : [])),
     );
     await show({ text, input, editable, key, files: [{ name, size: 1 }] });
-    await assertVisible("article", ["agent:shop", text, input, name, "dana@example.org", key], `seed ${seed}`);
+    await assertVisible(
+      "article",
+      ["agent:shop", tidyProse(text), input, name, "dana@example.org", key],
+      `seed ${seed}`,
+    );
   }
 }
 

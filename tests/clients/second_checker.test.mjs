@@ -9,6 +9,7 @@ import { after, test } from "node:test";
 import { checkFile, exitStatusOf, reportText } from "../../target/approvals-package/dist/verify.js";
 import { ATTACKS, HONEST, randomTexts } from "../support/directed_texts.mjs";
 import { changesOf } from "../support/json_changes.mjs";
+import { PASTED, SMUGGLED } from "../support/pasted_texts.mjs";
 import { PYTHON, root } from "../support/project.mjs";
 import {
   ann,
@@ -201,6 +202,20 @@ test("both warn of the same texts, keys and names of files", async () => {
   ];
   const fieldsOf = (text) => ({ input: { [text]: 1 }, files: [{ ...NAMED_QUOTE, name: text }] });
   assert.deepEqual(await verdictsOn(texts.map((text) => receiptOf(fieldsOf(text), "withdrawn"))), ["withdrawn"]);
+});
+
+test("both forgive the harmless characters of pasted text in a request's text, and nowhere else", async () => {
+  const isWarned = async (fields) => {
+    const receipt = receiptOf(fields, "approved", [ann]);
+    await agreed(receipt);
+    return (await secondCheck(receipt, registry.fingerprint)).warnings.includes("hidden-text");
+  };
+  for (const [text] of PASTED)
+    assert.deepEqual([await isWarned({ text }), await isWarned({ text, input: text })], [false, true], text);
+  for (const text of SMUGGLED) assert.ok(await isWarned({ text }), text);
+  const pieces = [..."aaaa  .1\n\xad\xad\u0301\u05d0\u200b\u200c\u200e\ufe0f葛\u{e0100}"];
+  const texts = randomTexts(pieces, 100).map((text, index) => [...text].slice(0, 2 + (index % 5)).join(""));
+  assert.deepEqual(await verdictsOn(texts.map((text) => receiptOf({ text }, "withdrawn"))), ["withdrawn"]);
 });
 
 test("both agree on which edits fit a schema", async () => {

@@ -81,6 +81,7 @@ export { isSlowToDraw } from "./app/value_view/rules/shown_value.js";
 export { adoptStyles, VALUE_STYLES } from "./app/value_view/styles.js";
 export { type CreateNode, type DecorateNode, MARK_WORDS, ValueView } from "./app/value_view/value_view.js";
 export { DISGUISE_TEXTS, disguisesIn } from "./rules/content/disguised_text.js";
+export { tidyProse } from "./rules/content/prose.js";
 export { fileText } from "./rules/content/text.js";
 export { isUnusual, userText } from "./rules/users/user_text.js";
 

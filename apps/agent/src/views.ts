@@ -19,7 +19,7 @@ type FileView = Pick<FilePart, "name" | "type" | "size" | "sha256"> & { readonly
 export const fileId = (postHash: string, index: number): string => `${postHash}.${index + 1}`;
 
 export interface ContentView {
-  /** The text parts, one line after the other. */
+  /** The text parts, one line after the other, as a person is shown them. */
   readonly text: string;
   /** The data parts, if there are any. */
   readonly data?: readonly JsonValue[];
@@ -28,6 +28,7 @@ export interface ContentView {
   readonly approval?: "request" | "decision" | "outcome";
   /** A post between programs, such as the hello of a new device. */
   readonly signal?: ContentReading["signal"];
+  /** Only the author's word. */
   readonly context?: PostContext;
 }
 
@@ -42,7 +43,7 @@ export function contentView(content: Content, hash?: string): ContentView {
     sha256,
   });
   return {
-    text: approval ? contentText(content) : text,
+    text: contentText(approval ? content : [{ type: "text", text }]),
     ...(data.length > 0 && { data }),
     ...(files.length > 0 && { files: files.map(fileView) }),
     ...(approval && { approval: approval.statement.payload.kind }),

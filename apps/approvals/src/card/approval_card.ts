@@ -2,7 +2,7 @@
  * An approval proves something only if the person saw what she signed, and each app would get that wrong in its own way. So
  * `<ApprovalCard>` shows a request for the app. This file holds a card's state, and arranges its parts.
  */
-import { adoptStyles, isSlowToDraw, VALUE_STYLES } from "@conclave/client/extension";
+import { adoptStyles, isSlowToDraw, tidyProse, VALUE_STYLES } from "@conclave/client/extension";
 import { createElement as h, type ReactNode, useCallback, useId, useMemo, useRef, useState } from "react";
 import type { Approval } from "../deciding/approval.js";
 import { Button, useTask } from "./buttons.js";
@@ -85,14 +85,14 @@ function Card({ request, words: ownWords, locale, className = "", children }: Ap
 
   const asker = fact(words.asker, show.party(request.asker));
   const text = isDrawn || !isSlowToDraw(signed.text) ? signed.text : signed.key;
-  const title = h("h3", { id: titleId, className: "conclave-title" }, show.text(text));
+  const title = h("h3", { id: titleId, className: "conclave-title" }, show.text(tidyProse(text)));
   const content = isDrawn
     ? [
         h(Input, { signed, edit, editing: phase === "open" && !isBusy ? { draft, setDraft } : undefined, show }),
         fileList(request, show),
         terms(request, show),
         ...decisions.map((decision) => decisionRow(decision, show)),
-        signed.note !== undefined && fact(words.note, show.text(signed.note)),
+        signed.note !== undefined && fact(words.note, show.text(tidyProse(signed.note))),
       ]
     : [h("div", {}, words.long), h(Button, { onPress: open }, words.showRequest)];
   const body = h(

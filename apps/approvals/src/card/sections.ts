@@ -1,5 +1,5 @@
 /** The card must show what was signed, and nothing else. So each of these parts has no state, and draws its texts from `request.signed`. */
-import { isObject } from "@conclave/client/extension";
+import { isObject, tidyProse } from "@conclave/client/extension";
 import type { Edit } from "@conclave/client/verify";
 import { createElement as h, type ReactNode } from "react";
 import type { ApprovalDecision } from "../asking/result.js";
@@ -56,7 +56,7 @@ export function decisionRow({ by, verdict, note }: ApprovalDecision, show: Prese
   const { words } = show;
   return factRow(
     fact(verdict === "approve" ? words.approvedBy : words.rejectedBy, show.party(by)),
-    note !== undefined && fact(words.note, show.text(note)),
+    note !== undefined && fact(words.note, show.text(tidyProse(note))),
   );
 }
 

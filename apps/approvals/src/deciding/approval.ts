@@ -13,6 +13,7 @@ import {
   isObject,
   optionCheck,
   type RequestPayload,
+  tidyProse,
 } from "@conclave/client/extension";
 import type { Edit } from "@conclave/client/verify";
 import {
@@ -76,7 +77,7 @@ export interface Approval extends ApprovalTerms {
   readonly decisions: readonly ApprovalDecision[];
   /** The asker's note on a withdrawal. */
   readonly note: string | undefined;
-  /** When the asker signed the outcome. From then on, `receipt` needs no asker. */
+  /** When the asker signed the outcome, by its own word. From then on, `receipt` needs no asker. */
   readonly decidedAt: number | undefined;
   /**
    * Resolves when the decision is stored, also offline. `status` then goes from `sending` to `sent`, and to the outcome. Safe to repeat.
@@ -132,7 +133,7 @@ export function shownOf(
     files: delivered.files.map((file) => fileOf(endpoint, file)),
   };
   return {
-    ...marked(signed),
+    ...marked({ ...signed, text: tidyProse(signed.text) }),
     signed,
     asker,
     warnings: disguises.map(requestWarning),

@@ -3,7 +3,7 @@
  * know that. This one stores the new requests and outcomes first, and tells it which requests are open.
  */
 import { type AgentAddress, type Endpoint, markHidden, type OpenOptions, readContent } from "@conclave/client";
-import { authorAndText, handlePushWith, type OpenPosts } from "@conclave/client/extension";
+import { authorAndText, handlePushWith, type OpenPosts, tidyProse } from "@conclave/client/extension";
 import type { DescribePost, PushMessageEvent } from "@conclave/client/service-worker";
 import { RequestReceiver } from "../deciding/request_receiver.js";
 import type { DeliveredRequest } from "../deciding/rules/received.js";
@@ -29,7 +29,7 @@ export function handlePush(
 const askerAndText: DescribePost = (post, from) => {
   const { approval, text } = readContent(post.content);
   if (approval === undefined) return authorAndText(post, from);
-  return { title: markHidden(from.slice(from.indexOf(":") + 1)), body: markHidden(text) };
+  return { title: markHidden(from.slice(from.indexOf(":") + 1)), body: markHidden(tidyProse(text)) };
 };
 
 /** Stores the known askers' new requests and outcomes, and finds each post whose request this device can still decide. */

@@ -9,6 +9,7 @@ import {
   fileText,
   matchFiles,
   parseExpectedKey,
+  tidyProse,
   verdictOf,
   WRONG_FILE,
 } from "@conclave/client/extension";
@@ -27,7 +28,7 @@ export interface Quotation {
   readonly kind: "text" | "data" | "file";
   /** Its hidden characters are marked. */
   readonly text: string;
-  /** The text or the data as it was signed. A page shows it with `valueElement`, in place of `text`. */
+  /** The data as it was signed, or the text without the harmless characters of pasted text. A page shows it with `valueElement`, in place of `text`. */
   readonly value?: JsonValue;
   /** For a file, how it compares with the supplied ones. */
   readonly file?: ReportedFile | undefined;
@@ -103,7 +104,7 @@ function eventText({ request, decisions, outcome }: VerifiedReceipt, mayMislead:
   const decided = decisions.map(({ statement }) => statement.payload);
   const asker = partyText(asked.by);
   const deciders = partiesText(decided.map(({ by }) => by));
-  const what = (mayMislead ? undefined : quoted(asked.text)) ?? "the request below";
+  const what = (mayMislead ? undefined : quoted(tidyProse(asked.text))) ?? "the request below";
   const ending = outcome.statement.payload.outcome;
   switch (ending) {
     case "approved":
@@ -133,6 +134,7 @@ function quotationsOf({ request, decisions, outcome }: VerifiedReceipt, matching
   const { by: asker, text, input, files, key } = request.statement.payload;
   const words = (label: string, text: string | null): Quotation[] =>
     text === null ? [] : [{ label, kind: "text", text: markHidden(text), value: text }];
+  const prose = (label: string, text: string | null): Quotation[] => words(label, text && tidyProse(text));
   const data = (label: string, value: JsonValue): Quotation[] => {
     const indent = JSON.stringify(value, null, 2).length <= INDENTED_LENGTH_MAX ? 2 : 0;
     return value === null ? [] : [{ label, kind: "data", text: markedJson(value, indent), value }];
@@ -140,7 +142,7 @@ function quotationsOf({ request, decisions, outcome }: VerifiedReceipt, matching
   const decided = decisions.map(({ statement }) => statement.payload);
   const edit = decided[0]?.edit ?? null;
   return [
-    ...words("Request", text),
+    ...prose("Request", text),
     ...data(edit === null ? "Input" : "Input before the change", input),
     ...data("Changed to", edit),
     ...files.map(
@@ -149,8 +151,8 @@ function quotationsOf({ request, decisions, outcome }: VerifiedReceipt, matching
     ),
     // The key and the notes have room for a sentence, and must not read as a part of what was approved.
     ...words("Order or reference number", key),
-    ...decided.flatMap(({ by, note }) => words(`Note of ${partyText(by)}`, note)),
-    ...words(`Note of ${partyText(asker)}`, outcome.statement.payload.note),
+    ...decided.flatMap(({ by, note }) => prose(`Note of ${partyText(by)}`, note)),
+    ...prose(`Note of ${partyText(asker)}`, outcome.statement.payload.note),
   ];
 }
 

@@ -5,6 +5,7 @@
 import { DISGUISE_TEXTS, disguisesIn } from "../../rules/content/disguised_text.js";
 import { markHidden } from "../../rules/content/hidden.js";
 import { isObject } from "../../rules/content/json.js";
+import { tidyProse } from "../../rules/content/prose.js";
 import type { ContentReading } from "../../rules/content/read.js";
 import { hasOldPart } from "../../rules/content/release_0_4.js";
 import { shownParts } from "../../rules/content/text.js";
@@ -16,13 +17,29 @@ const OUR_APPROVAL_SENTENCE = /^ *(?:Asks for approval, until \d|(?:Reports|Deci
 /** A line that begins like the sentence for a file. */
 const OUR_FILE_SENTENCE = /^ *Attaches a file of \d/m;
 
+/** The content, with its prose as the report shows it. */
+function tidied(content: Content, { approval, body }: ContentReading): unknown {
+  if (approval === undefined) return content.map((part) => (part.type === "text" ? tidyProse(part.text) : part));
+  const statements = [approval.statement, ...approval.decisions].map(({ payload, ...signed }) => [
+    signed,
+    payload.kind === "request"
+      ? { ...payload, text: tidyProse(payload.text) }
+      : { ...payload, note: tidyProse(payload.note ?? "") },
+  ]);
+  return [statements, body];
+}
+
+/** Whether the report leaves out harmless characters of a post's text. */
+export const isTidied = (content: Content): boolean =>
+  content.some((part) => part.type === "text" && tidyProse(part.text) !== part.text);
+
 /** Returns a warning for each disguise in a post. `reading` is that of `content`. */
 export function disguisesOf(content: Content, reading: ContentReading): string[] {
   const joined = shownParts(reading)
     .map(({ text }) => text)
     .join("\n");
   return [
-    ...disguisesIn(content, reading.files).map((disguise) => `Has ${DISGUISE_TEXTS[disguise]}`),
+    ...disguisesIn(tidied(content, reading), reading.files).map((disguise) => `Has ${DISGUISE_TEXTS[disguise]}`),
     markHidden(joined) !== joined &&
       "Has a wide gap between its parts. Other programs may have hidden what follows it.",
     hasOldPart(content) &&

@@ -33,14 +33,15 @@ export const PASTED_PHONE =
   /(?<![^ \n])[\u202a\u202d]([+(\d][-+(). \xa0\u2011\d]{1,30}\d)\u202c(?![^ \r\n.,?!\u060c])/g;
 
 const CONTROL = /* @__PURE__ */ new RegExp(`[${DIRECTION_CONTROLS}${EMBEDDING}]`);
-const CAN_REORDER = /* @__PURE__ */ new RegExp(String.raw`[${RIGHT_TO_LEFT}\u200f\u2067]`, "u");
+/** Without one of these, a text is drawn from left to right, whatever marks it has. */
+export const CAN_REORDER = /* @__PURE__ */ new RegExp(String.raw`[${RIGHT_TO_LEFT}\u200f\u2067]`, "u");
 
 const DIGIT = String.raw`[\d\xb2\xb3\xb9\u0660-\u0669\u06f0-\u06f9]`;
 const SIGN = String.raw`[-+\u2010-\u2015\u2212]`;
 const SPACE = String.raw`[ \xa0\u2009\u200a\u202f]`;
 const CURRENCY = String.raw`[$\xa2-\xa5\u20a0-\u20cf]`;
 /** A Latin, Greek or Cyrillic letter; a Hebrew or Arabic one. */
-const CASED = String.raw`[A-Za-z\xc0-\xd6\xd8-\u02af\u0391-\u0481\u1e00-\u1eff]`;
+export const CASED = String.raw`[A-Za-z\xc0-\xd6\xd8-\u02af\u0391-\u0481\u1e00-\u1eff]`;
 const UNCASED = String.raw`[\u05d0-\u05ea\u0620-\u064a\u0671-\u06d3]`;
 const UNCASED_WORD = /* @__PURE__ */ new RegExp(`${UNCASED}{2}`);
 

@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { markedJson, markHidden } from "../../index.ts";
+import { contentText, markedJson, markHidden } from "../../index.ts";
+import { PASTED, SMUGGLED } from "../../../../tests/support/pasted_texts.mjs";
 
 test("every kind of invisible character is marked, also inside emoji and beside joiners", () => {
   const invisible = [
@@ -46,4 +47,20 @@ test("ordinary writing is left alone", () => {
     "Việt",
   ])
     assert.equal(markHidden(ordinary), ordinary);
+});
+
+const shown = (text) => contentText([{ type: "text", text }]);
+
+test("a post's text is shown without the harmless characters of pasted text, and a name keeps their marks", () => {
+  for (const [pasted, tidy] of PASTED) {
+    assert.equal(shown(pasted), tidy);
+    assert.match(markHidden(pasted), /⟨U\+/);
+  }
+});
+
+test("the same characters are all marked where they can change the meaning, or carry another text", () => {
+  for (const text of SMUGGLED) {
+    assert.match(shown(text), /⟨U\+/, JSON.stringify(text));
+    assert.equal(shown(text), markHidden(text));
+  }
 });

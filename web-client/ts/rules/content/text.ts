@@ -5,6 +5,7 @@
 import type { Payload } from "./statement.js";
 import type { Content, JsonValue } from "../types.js";
 import { markedJson, markHidden } from "./hidden.js";
+import { tidyProse } from "./prose.js";
 import {
   type ContentReading,
   type FilePart,
@@ -50,7 +51,7 @@ function statementParts(said: Payload): ShownPart[] {
       ...(editable === null ? [] : [sentence(`Allows these edits: ${markedJson(editable)}`)]),
     ];
   }
-  const note = said.note === null ? "" : ` Note: ${markedJson(said.note)}`;
+  const note = said.note === null ? "" : ` Note: ${markedJson(tidyProse(said.note))}`;
   if (said.kind === "outcome") return [sentence(`Reports the request ${said.request} as ${said.outcome}.${note}`)];
   const edit = said.edit === null ? "" : ` Edit: ${markedJson(said.edit)}`;
   return [sentence(`Decides to ${said.verdict} the request ${said.request}.${edit}${note}`)];
@@ -74,18 +75,19 @@ export function fileText({ name, type, size }: Pick<FilePart, "name" | "type" | 
 /** Returns everything in a post but its context, in the author's order. */
 export function shownParts({ body, text, signal, approval }: ContentReading): ShownPart[] {
   const parts = body.map((part): ShownPart => {
-    if (part.type === "text") return { kind: "text", text: markHidden(part.text) };
+    if (part.type === "text") return { kind: "text", text: markHidden(tidyProse(part.text)) };
     const file = readFile(part);
     return file ? { kind: "file", text: fileText(file) } : { kind: "data", text: markedJson(part.value) };
   });
-  if (approval?.statement.payload.kind === "request") parts.unshift({ kind: "text", text: markHidden(text) });
+  if (approval?.statement.payload.kind === "request")
+    parts.unshift({ kind: "text", text: markHidden(tidyProse(text)) });
   if (approval !== undefined) return [...parts, ...approvalParts(approval)];
   return signal === undefined ? parts : [...parts, { kind: "sentence", text: SIGNAL_TEXTS[signal.kind] }];
 }
 
 /**
  * Returns a post's content as plain text for a person, one part after the other. Approvals and files become sentences, other data
- * becomes JSON, hidden characters are marked, and the context is left out.
+ * becomes JSON, hidden characters are marked, and the context is left out. So are the harmless ones of pasted text, such as a soft hyphen in a word.
  */
 export function contentText(content: Content): string {
   return joinedText(shownParts(readContent(content)));

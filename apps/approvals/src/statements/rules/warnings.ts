@@ -3,12 +3,12 @@
  * *disguise*. This file words the warnings, so that the person who decides and the reader of the receipt get the same sentences.
  */
 import type { Disguise } from "@conclave/client/app";
-import { DISGUISE_TEXTS, disguisesIn, type RequestPayload } from "@conclave/client/extension";
+import { DISGUISE_TEXTS, disguisesIn, type RequestPayload, tidyProse } from "@conclave/client/extension";
 import type { Edit } from "@conclave/client/verify";
 
 /** Names each kind of hidden or look-alike text in what a request shows. Most requests have none. */
 export function requestDisguises({ by, to, text, input, editable, files }: RequestPayload): Disguise[] {
-  return disguisesIn([by, to, text, input, editable, files], files);
+  return disguisesIn([by, to, tidyProse(text), input, editable, files], files);
 }
 
 /** Returns a whole sentence or two. */

@@ -24,14 +24,14 @@ _DIGIT = r"[0-9\xb2\xb3\xb9\u0660-\u0669\u06f0-\u06f9]"
 _SIGN = r"[-+\u2010-\u2015\u2212]"
 _SPACE = r"[ \xa0\u2009\u200a\u202f]"
 _CURRENCY = r"[$\xa2-\xa5\u20a0-\u20cf]"
-_CASED = r"[A-Za-z\xc0-\xd6\xd8-\u02af\u0391-\u0481\u1e00-\u1eff]"
+CASED = r"[A-Za-z\xc0-\xd6\xd8-\u02af\u0391-\u0481\u1e00-\u1eff]"
 _UNCASED = r"[\u05d0-\u05ea\u0620-\u064a\u0671-\u06d3]"
 
 _NEEDLESS = re.compile(
     # Four marks in a row, or an isolate without content.
     rf"[{_MARKS}]{{4}}|[\u2066-\u2068][{_MARKS}]*\u2069"
     # Inside a word or a number: "pay<LRM>pal", "1<LRM>000".
-    rf"|{_CASED}[{COMBINING}]*[{CONTROLS}]+{_CASED}|{_UNCASED}[{COMBINING}]*[{_MARKS}]+{_UNCASED}"
+    rf"|{CASED}[{COMBINING}]*[{CONTROLS}]+{CASED}|{_UNCASED}[{COMBINING}]*[{_MARKS}]+{_UNCASED}"
     rf"|{_DIGIT}[.,]?[{CONTROLS}]+[.,]?{_DIGIT}"
 )
 # A mark in a text without digits, or in a lone name: "admin7<LRM>". Only right-to-left writing needs one.

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from .bidi import COMBINING
-from .direction import CONTROLS, PASTED_PHONE, RIGHT_TO_LEFT, begins_right_to_left, misdirects
+from .direction import CASED, CONTROLS, PASTED_PHONE, RIGHT_TO_LEFT, begins_right_to_left, misdirects
 
 _INVISIBLE = (
     r"\x00-\x08\v\f\x0e-\x1f\x7f-\x9f\xad\u034f\u115f\u1160\u17b4\u17b5\u180b-\u180f\u200b-\u200d\u2028-\u202e"
@@ -50,6 +50,11 @@ _FALSE_NAME = re.compile(
     r"\.(?:app|bat|cmd|com|exe|hta|html?|jar|js|lnk|msi|ps1|scr|sh|svg|vbs)$",
     re.IGNORECASE | re.ASCII,
 )
+_LIKE_CODE = re.compile(r"[0-9#$%&+/=@\\_|~]|[.:][A-Za-z]")
+_SOFT_HYPHEN = re.compile(rf"(?<={CASED}|[\u0300-\u036f])\xad(?={CASED})")
+_AT_EDGE = re.compile(r"^[\u200b\u200c\u200e\u2060\ufe0f\ufeff]|[\u200b\u200e\u2060\ufeff]$")
+_VARIANT = re.compile(r"(?<=[\u3400-\u9fff\U00020000-\U000323af])[\ufe00-\ufe02\U000e0100-\U000e010f]")
+_MAX_STRAYS = 8
 _MAX_NAME_BYTES = 255
 _GAP_CHARACTERS, _GAP_LINES = 160, 12
 
@@ -70,6 +75,22 @@ def disguises_in(value: Any) -> Iterator[str]:
             yield "look-alike"
         if any(map(_swaps_numbers, value.split("\n"))):
             yield "swapped-numbers"
+
+
+def tidy_prose(text: str) -> str:
+    """Removes the harmless invisible characters of pasted text, unless it hides anything else. Not for data."""
+    if not _hides_text(text):
+        return text
+    kept = "\u200e" if re.search(rf"[{RIGHT_TO_LEFT}\u200f\u2067]", text) else ""
+
+    def tidy_word(word: re.Match[str]) -> str:
+        if _LIKE_CODE.search(word[0]):
+            return word[0]
+        return _AT_EDGE.sub(lambda stray: kept if stray[0] == kept else "", _SOFT_HYPHEN.sub("", word[0]))
+
+    tidy = _VARIANT.sub("", re.sub(r"[^ \t\r\n]+", tidy_word, text))
+    strays = len(text) - len(tidy) - text.count("\xad")
+    return text if strays > _MAX_STRAYS or _hides_text(tidy) else tidy
 
 
 def is_false_name(name: str) -> bool:

@@ -5,7 +5,7 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 
 from .approval import Approval
-from .disguises import disguises_in, is_false_name
+from .disguises import disguises_in, is_false_name, tidy_prose
 from .form import JsonObject, parse_claims, parse_time
 
 WARNING_TEXTS = {
@@ -37,7 +37,7 @@ def warnings_of(receipt: JsonObject) -> tuple[str, ...]:
         "names": _are_confusing([payload["by"] for payload in (request, *decisions)]),
         "undated": timestamp is None,
     }
-    shown = [request[name] for name in ("by", "to", "text", "input", "editable", "files")]
+    shown = [tidy_prose(request["text"]), *(request[name] for name in ("by", "to", "input", "editable", "files"))]
     disguises = disguises_in(shown + [decision["edit"] for decision in decisions])
     return tuple(sorted({*disguises, *(name for name in applies if applies[name])}))
 
