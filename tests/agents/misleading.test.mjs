@@ -82,7 +82,7 @@ test("an honest conversation with replies is green, and a post has one hash ever
 
   const proof = await command((await ann.proof(ben.address, entries[2].postId)).file);
   assert.equal(proof.exit, 5, proof.text);
-  assert.match(proof.text, /^The signatures are valid.*it is an excerpt/s);
+  assert.match(proof.text, /^This message is signed by .*it is an excerpt/s);
 });
 
 test("a reply stays with the post that it answers when another is slipped in", async (t) => {

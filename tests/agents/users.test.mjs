@@ -331,7 +331,7 @@ test("two logins get a green export, whose first lines say that the same people 
   await until("the reply", async () => (await texts(laptop, ann.address)).length === 2);
   const file = await laptop.export(ann.address, { confirm: true, within: SOON_MS });
   const report = await checkExport(file, { key: await ann.registryKey() });
-  assert.deepEqual([report.verdict, report.headline], ["verified", "The signatures are valid"]);
+  assert.equal(report.verdict, "verified", report.headline);
   const scope =
     /It is the conversation of these two devices, and the same people may have others\. What was said on another/;
   assert.match(reportText(report).split("\n")[1], scope);

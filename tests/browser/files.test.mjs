@@ -98,7 +98,7 @@ describe("files", () => {
     assert.match(await page.getByTestId("post").textContent(), /named "contract.pdf"File 1: It was not supplied/);
     await assertAccessible(page);
     await page.getByTestId("attached-files").setInputFiles(file("contract.pdf", "pay 5"));
-    await verdict("verified", "The signatures are valid");
+    await verdict("verified", "This message is signed by");
     assert.equal(await page.locator('[data-file="matches"]').count(), 1);
   });
 });

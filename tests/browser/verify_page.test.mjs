@@ -111,7 +111,7 @@ describe("the page that checks a history", () => {
     await choose(page, read("crates/conversation/tests/export/history.jsonl"));
     await verdict(page, "failed", "without a key");
     await enterKey(page, read("crates/conversation/tests/export/registry.json"));
-    await verdict(page, "partial", "messages may be missing");
+    await verdict(page, "partial", "nobody has confirmed that none follows");
     assert.equal(await page.locator(".verdict.full").count(), 0);
   });
 
@@ -194,6 +194,33 @@ describe("the page that checks a history", () => {
     );
     assert.doesNotMatch(await page.locator("#messages").textContent(), /conclave|\{/);
     await assertAccessible(page);
+  });
+
+  test("given both sides' files, the page says which is longer, and shows the rest", async (t) => {
+    const agent = (name) => Endpoint.open({ url: suite.deployment.url, name, store: ":memory:" });
+    const ann = await agent("ann");
+    const ben = await agent("ben");
+    t.after(() => Promise.all([ann.close(), ben.close()]));
+    const upload = async (name, file) => ({ name, mimeType: "text/plain", buffer: Buffer.from(await file.text()) });
+    const { hash } = await ann.send(ben.address, withContext("Ten chairs?", { at: ann.now(), after: null }));
+    await ben.send(ann.address, withContext("Yes", { at: ben.now(), after: hash }));
+    const bens = await upload("ben.jsonl", await ben.export(ann.address));
+    await ben.send(ann.address, withContext("They will be a month late", { at: ben.now(), after: hash }));
+    const anns = await upload("ann.jsonl", await ann.export(ben.address, { confirm: true }));
+
+    const page = await open();
+    const compared = (kind, hasText) => page.locator(`[data-comparison="${kind}"]:focus`, { hasText }).waitFor();
+    await page.getByTestId("file").setInputFiles([bens, anns]);
+    await compared("longer", /File 2 is longer by 1 message.*anybody could have made both/);
+    await enterKey(page, await fingerprintOf(await ann.registryKey()));
+    await page.locator('[data-verdict="verified"]', { hasText: "These 3 messages" }).waitFor();
+    assert.deepEqual(await page.locator("#only-2 blockquote").allTextContents(), ["They will be a month late"]);
+    assert.deepEqual(await page.locator("#messages blockquote").allTextContents(), ["Ten chairs?", "Yes"]);
+    await assertAccessible(page);
+
+    await page.getByTestId("other-file").setInputFiles(await upload("sample.jsonl", new Blob([sample])));
+    await compared("unrelated", "The server does not match");
+    await page.locator('[data-verdict="partial"]', { hasText: "ann has not confirmed that none follows" }).waitFor();
   });
 
   test("the export of a thread is not checked, and the page names the release that can", async () => {

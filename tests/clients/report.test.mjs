@@ -7,6 +7,7 @@ import { calculateJwkThumbprintUri } from "jose";
 import { checkFile, reportText } from "../../target/approvals-package/dist/verify.js";
 import { checkExport, fingerprintOf, verify } from "../../target/client-package/dist/verify.js";
 import { explain } from "../../target/client-package/dist/app/evidence/wording.js";
+import { compare } from "../../www/verify/comparison.ts";
 
 const read = (file) => fs.readFileSync(new URL(`../../${file}`, import.meta.url), "utf8");
 const sample = read("www/verify/sample.jsonl");
@@ -78,7 +79,7 @@ test("an old file and a stripped one need a key, and prove neither their end nor
     assert.partialDeepStrictEqual(await check(parts), { verdict: "failed", needsKey: true });
     const { verdict, headline, findings } = await check(parts, { key: trusted });
     assert.equal(verdict, "partial");
-    assert.match(headline, /messages may be missing/);
+    assert.match(headline, /but nobody has confirmed that none follows$/);
     assert.deepEqual(
       findings.filter(({ topic, support }) => support === "none" && topic !== "context").map(({ topic }) => topic),
       ["completeness", "time"],
@@ -101,6 +102,62 @@ test("a confirmation of an earlier post, with an old or future date, or that may
     ].map(supportWith),
     ["full", "partial", "partial", "partial", "none"],
   );
+});
+
+test("the verdict begins with what is proved and by whom, and then says who has not confirmed the end", async () => {
+  const { result } = await check(sample);
+  const { posts, complete } = result;
+  const headlineWith = (change, isKeyTrusted = true) => explain({ ...result, ...change }, isKeyTrusted).headline;
+  const proved = `These ${posts.length} messages, in this order, are signed by buyer, courier and supplier`;
+  const others = complete.filter(({ agent }) => agent !== "agent:supplier");
+  assert.equal(headlineWith({}), proved);
+  assert.equal(headlineWith({ complete: others }), `${proved}, but supplier has not confirmed that none follows`);
+  assert.match(headlineWith({}, false), /signed in the name of buyer.*, but the server is not checked yet$/);
+
+  const without = (signers) => signers.filter(({ agent }) => agent !== "agent:supplier");
+  const last = posts.at(-1);
+  const unsigned = {
+    ...last,
+    actionSigners: without(last.actionSigners),
+    durabilitySigners: without(last.durabilitySigners),
+  };
+  assert.match(
+    headlineWith({ complete: others, posts: posts.with(-1, unsigned) }),
+    /signed by buyer and courier, but not every/,
+  );
+});
+
+test("a date that contradicts another costs the colour, and a soft hyphen in a word does not", async () => {
+  const { result } = await check(sample);
+  const [text, context] = result.posts[1].content;
+  const reportWith = (...content) =>
+    explain({ ...result, posts: result.posts.with(1, { ...result.posts[1], content }) }, true);
+  const pasted = reportWith({ type: "text", text: "Auftrags\xadbestätigung" }, context);
+  assert.doesNotMatch(pasted.headline, /but/);
+  assert.match(pasted.remarks.join(), /^Soft hyphens/);
+  const backdated = { ...context, value: { ...context.value, at: context.value.at - 3 * 86_400_000 } };
+  assert.match(reportWith(text, backdated).headline, /but some dates contradict each other$/);
+});
+
+test("two files are compared only if both are valid and of one conversation, and a fork is a conflict", async () => {
+  const whole = await check(sample);
+  const { posts } = whole.result;
+  const changed = (change) => ({ ...whole, result: { ...whole.result, ...change } });
+  const short = changed({ posts: posts.slice(0, 1) });
+  const forked = changed({ posts: [posts[0], { ...posts[1], recordHash: "another" }] });
+  const forged = await check(sample.replace("4,800", "3,800"));
+  for (const [first, second, expected] of [
+    [whole, whole, { kind: "same" }],
+    [whole, short, { kind: "longer", main: 0, shared: 1 }],
+    [short, whole, { kind: "longer", main: 1, shared: 1 }],
+    [whole, forked, { kind: "conflict", shared: 1 }],
+    [forged, short, { kind: "unrelated", main: 1 }],
+    [short, forged, { kind: "unrelated", main: 0 }],
+    [short, { ...whole, fingerprint: "another" }, { kind: "unrelated" }],
+    [short, changed({ conversationId: "another" }), { kind: "unrelated" }],
+    [whole, changed({ posts: posts.slice(1), fromFirstPost: false }), { kind: "unrelated" }],
+  ])
+    assert.partialDeepStrictEqual(compare(first, second), expected);
 });
 
 test("a hostile file fails without an exception, and cannot write to the terminal", async () => {

@@ -89,7 +89,7 @@ export { isUnusual, userText } from "./rules/users/user_text.js";
 export { checkOptions, verdictOf } from "./app/evidence/report.js";
 export { type FileMatching, type FilesOfPosts, matchFiles } from "./app/evidence/files.js";
 export { serverFinding, timeFinding } from "./app/evidence/findings.js";
-export { TIME_GAP_MS_MAX } from "./app/evidence/messages.js";
+export { TIME_GAP_MS_MAX } from "./app/evidence/dates.js";
 export { listText, shapeOf } from "./app/evidence/names.js";
 export { type Repair, restore, type RestoredFile } from "./app/evidence/restore.js";
 export { framed, type Outline, textWithQuotes } from "./app/evidence/text.js";

@@ -1,20 +1,32 @@
-/** The page that checks an exported history or a receipt. It takes a file, its attached files and a key, and shows the report. Start at `check`. */
+/** The page that checks an exported history or a receipt. It takes a file, its attached files, a key and perhaps a second export. Start at `check`. */
 import { checkFile, isReceipt, type ReceiptReport } from "@conclave/approvals/verify";
-import { type Report, ConclaveError } from "@conclave/client/verify";
+import { checkExport, ConclaveError, type Report } from "@conclave/client/verify";
 import { byId } from "../shared/dom.js";
+import { compare } from "./comparison.js";
 import { SAMPLES, verifierModule } from "./embedded.js";
 import { postsView } from "./posts.js";
 import { quotationsView } from "./receipt.js";
+import { comparedPostsView, comparisonView, type TwoExports } from "./two_files.js";
 import { detailsView, findingsView, limitsView, verdictView } from "./views.js";
 
 const picker = byId("file") as HTMLInputElement;
 const attachedPicker = byId("attached-files") as HTMLInputElement;
+const otherPicker = byId("other-file") as HTMLInputElement;
 const keyField = byId("key") as HTMLInputElement;
 const progress = byId("progress") as HTMLProgressElement;
 
+/** What a report is made from. */
+interface Inputs {
+  readonly file: File;
+  /** A second export, to compare with `file`. */
+  readonly other?: File | undefined;
+  readonly key?: string;
+  readonly attached?: readonly File[];
+}
+
 let sample: File | undefined;
-/** What the visible report was made from. `matched` are those of `attached` that a message names. */
-let shown: { file: File; key: string; attached: readonly File[]; matched: readonly File[] } | undefined;
+/** The inputs of the visible report. `matched` are those of `attached` that a message names. */
+let shown: (Inputs & { readonly matched: readonly File[] }) | undefined;
 let running: AbortController | undefined;
 
 /** Stops the running check and hides the last report, which must never be taken for that of the next file. */
@@ -24,7 +36,8 @@ function reset(): void {
   byId("error").textContent = byId("key-error").textContent = "";
 }
 
-async function check(file: File, key = "", attached: readonly File[] = []): Promise<void> {
+async function check(inputs: Inputs): Promise<void> {
+  const { file, other, key = "", attached = [] } = inputs;
   reset();
   const { signal } = (running = new AbortController());
   keyField.value = key;
@@ -32,19 +45,19 @@ async function check(file: File, key = "", attached: readonly File[] = []): Prom
   byId("working").hidden = false;
   try {
     if (!isSecureContext) throw new Error("open this page over HTTPS, or save it and open the saved copy");
-    const onProgress = ({ bytes }: { bytes: number }): void => void (progress.value = bytes / file.size);
-    const report = await checkFile(file, {
-      key: key || undefined,
-      files: attached,
-      wasm: await verifierModule(),
-      signal,
-      onProgress,
-    });
+    const wasm = await verifierModule();
+    const optionsFor = ({ size }: File) => {
+      const onProgress = ({ bytes }: { bytes: number }): void => void (progress.value = bytes / size);
+      return { key: key || undefined, files: attached, wasm, signal, onProgress };
+    };
+    const checked = async (one: File) => ({ file: one, report: await checkExport(one, optionsFor(one)) });
+    const result = other
+      ? ([await checked(file), await checked(other)] as const)
+      : await checkFile(file, optionsFor(file));
     signal.throwIfAborted();
     reset();
-    const matched = attached.filter((_, index) => report.files.some(({ supplied }) => supplied === index));
-    shown = { file, key, attached, matched };
-    show(file, report);
+    const { files } = "verdict" in result ? showOne(file, result) : showTwo(result);
+    shown = { ...inputs, matched: attached.filter((_, index) => files.some(({ supplied }) => supplied === index)) };
   } catch (error) {
     if (signal.aborted) return;
     reset();
@@ -53,11 +66,36 @@ async function check(file: File, key = "", attached: readonly File[] = []): Prom
   }
 }
 
-function show(file: File, report: Report | ReceiptReport): void {
+/** Returns the report. */
+function showOne(file: File, report: Report | ReceiptReport): Report | ReceiptReport {
+  const quoted = "quotations" in report ? quotationsView(report) : postsView(report);
+  show(file, report, [verdictView(file, report), ...quoted], findingsView(report));
+  return report;
+}
+
+/** Returns the report that is shown below the comparison. */
+function showTwo(both: TwoExports): Report {
+  const comparison = compare(both[0].report, both[1].report);
+  const { file, report } = both[comparison.main];
+  // Each of two conflicting files can be green alone.
+  const isConflict = comparison.kind === "conflict";
+  const verdict = isConflict ? [] : [verdictView(file, report)];
+  const posts = comparedPostsView(both, comparison);
+  show(file, report, [comparisonView(both, comparison), ...verdict, ...posts], isConflict ? [] : findingsView(report));
+  return report;
+}
+
+/** The first element of `outcome` gets the focus. */
+function show(
+  file: File,
+  report: Report | ReceiptReport,
+  outcome: readonly [HTMLElement, ...HTMLElement[]],
+  findings: readonly HTMLElement[],
+): void {
   const { needsKey } = report;
-  const verdict = verdictView(file, report);
-  byId("outcome").replaceChildren(verdict, ...("quotations" in report ? quotationsView(report) : postsView(report)));
-  byId("contents").replaceChildren(...findingsView(report), ...limitsView(report), detailsView(file, report));
+  const [verdict] = outcome;
+  byId("outcome").replaceChildren(...outcome);
+  byId("contents").replaceChildren(...findings, ...limitsView(report), detailsView(file, report));
   // A form is in the way once it has done its job.
   const isCompared = report.findings.some(({ topic, support }) => topic === "server" && support === "full");
   byId("compare").hidden = isCompared || (report.verdict === "failed" && !needsKey && keyField.value === "");
@@ -66,6 +104,7 @@ function show(file: File, report: Report | ReceiptReport): void {
     ? 'Paste the whole key. It starts with {"crv":'
     : "Ask the server's operator, or a user who did not send you the file. A user finds it under “For your records”, after checking a file of their own.";
   byId("attached").hidden = report.verdict !== "wrong-file" && report.files.length === 0;
+  byId("other").hidden = report.result?.verified !== true;
   byId("sample-key").hidden = file !== sample;
   byId("sample-fingerprint").textContent = report.fingerprint ?? "";
   byId("report").hidden = false;
@@ -92,26 +131,25 @@ async function evidenceIn(files: readonly File[]): Promise<File[]> {
   return files.filter((_, index) => found[index]);
 }
 
-/** Checks a conversation or a receipt, with any files that came with it. */
+/** Checks a receipt, a conversation or two conversations, with any files that came with them. */
 async function takeFiles(files: readonly File[]): Promise<void> {
   if (files.length === 0) return;
-  const [file, another] = files.length > 1 ? await evidenceIn(files) : files;
-  if (file === undefined || another !== undefined) {
+  const evidence = files.length > 1 ? await evidenceIn(files) : files;
+  const [file, other] = evidence;
+  const isPair = evidence.length === 2 && !(await Promise.all(evidence.map(isReceipt))).includes(true);
+  if (file === undefined || (other !== undefined && !isPair)) {
     reset();
-    showError(
-      "choose one receipt, or one conversation whose name ends in .jsonl, and any files that are attached to it.",
-    );
-  } else
-    await check(
-      file,
-      "",
-      files.filter((other) => other !== file),
-    );
+    showError("choose one receipt, or one or two conversations whose names end in .jsonl, and any attached files.");
+  } else await check({ file, other, attached: files.filter((one) => !evidence.includes(one)) });
+}
+
+function takeOther([other]: readonly File[]): void {
+  if (shown !== undefined && other !== undefined) void check({ ...shown, other });
 }
 
 /** Adds files to the visible report. Earlier ones that matched nothing are dropped, so that a mistake can be corrected. */
 function takeAttached(files: readonly File[]): void {
-  if (shown !== undefined && files.length > 0) void check(shown.file, shown.key, [...shown.matched, ...files]);
+  if (shown !== undefined && files.length > 0) void check({ ...shown, attached: [...shown.matched, ...files] });
 }
 
 async function takeDropped(files: readonly File[]): Promise<void> {
@@ -122,6 +160,7 @@ async function takeDropped(files: readonly File[]): Promise<void> {
 for (const [button, input, take] of [
   ["choose", picker, takeFiles],
   ["choose-attached", attachedPicker, takeAttached],
+  ["choose-other", otherPicker, takeOther],
 ] as const) {
   byId(button).addEventListener("click", () => input.click());
   input.addEventListener("change", () => {
@@ -139,7 +178,7 @@ for (const type of ["dragover", "dragleave", "drop"] as const) {
   });
 }
 for (const [name, make] of Object.entries(SAMPLES)) {
-  const checkSample = (file: File): Promise<void> => check((sample = file));
+  const checkSample = (file: File): Promise<void> => check({ file: (sample = file) });
   byId(`sample-${name}`).addEventListener("click", () => void make().then(checkSample, showError));
 }
 byId("print").addEventListener("click", () => window.print());
@@ -152,10 +191,10 @@ byId("cancel").addEventListener("click", () => {
 });
 byId("compare").addEventListener("submit", (event) => {
   event.preventDefault();
-  if (shown !== undefined) void check(shown.file, keyField.value.trim(), shown.attached);
+  if (shown !== undefined) void check({ ...shown, key: keyField.value.trim() });
 });
 byId("use-sample-key").addEventListener("click", () => {
-  if (sample !== undefined) void check(sample, byId("sample-fingerprint").textContent ?? "");
+  if (shown !== undefined) void check({ ...shown, key: byId("sample-fingerprint").textContent ?? "" });
 });
 byId("start").removeAttribute("disabled");
 document.body.classList.toggle("saved", location.protocol === "file:");
@@ -163,7 +202,7 @@ document.body.classList.toggle("saved", location.protocol === "file:");
 // Another page of this origin can hand a file over. A link never supplies a key, because a forger could write the link.
 if (location.hash.startsWith("#blob:")) {
   fetch(location.hash.slice(1))
-    .then(async (response) => check(new File([await response.blob()], "from another tab")))
+    .then(async (response) => check({ file: new File([await response.blob()], "from another tab") }))
     // Expected: a blob URL ends with the page that made it.
     .catch(() => showError("the page that exported it is closed. Choose the file instead."));
 }

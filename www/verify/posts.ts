@@ -5,8 +5,26 @@ import { element } from "../shared/dom.js";
 /** How many posts are added at a time, so that a long history does not freeze the page. */
 const PAGE_POSTS = 50;
 
-export function postsView({ messages: posts, files, verdict }: Report): HTMLElement[] {
-  window.onbeforeprint = null;
+const LEGEND =
+  "“Signed” means that a member's software gave the message this place in the conversation. “Stored” means that it confirmed keeping a copy.";
+
+/** A section with only some of a file's posts: from the index `start`, and before `end`. */
+interface Range {
+  readonly id: string;
+  readonly title: string;
+  readonly start: number;
+  readonly end?: number;
+}
+
+/** For each list, the function that adds all its remaining posts. */
+const completions = new WeakMap<Element, () => void>();
+
+window.addEventListener("beforeprint", () => {
+  for (const list of document.querySelectorAll(".posts")) completions.get(list)?.();
+});
+
+export function postsView({ messages, files, verdict }: Report, range?: Range): HTMLElement[] {
+  const posts = messages.slice(range?.start, range?.end);
   if (posts.length === 0) return [];
   const verified = verdict !== "failed";
   const list = element("ol", { class: "posts" });
@@ -29,19 +47,15 @@ export function postsView({ messages: posts, files, verdict }: Report): HTMLElem
     add(PAGE_POSTS);
     (last?.nextElementSibling as HTMLElement | null)?.focus();
   });
-  window.onbeforeprint = () => add(posts.length);
+  completions.set(list, () => add(posts.length));
   return [
     element(
       "section",
-      { id: "messages" },
-      element("h2", {}, verified ? "Who said what" : "Messages before the problem"),
+      { id: range?.id ?? "messages", class: "messages" },
+      element("h2", {}, range?.title ?? (verified ? "Who said what" : "Messages before the problem")),
       list,
       more,
-      element(
-        "p",
-        { class: "quiet legend" },
-        "“Signed” means that a member's software gave the message this place in the conversation. “Stored” means that it confirmed keeping a copy.",
-      ),
+      range?.start ? null : element("p", { class: "quiet legend" }, LEGEND),
       verified
         ? null
         : element("p", { class: "stopped" }, "The check failed after this point. Do not rely on this file."),

@@ -16,7 +16,7 @@ const TONES: Record<ReceiptReport["verdict"], string> = {
 };
 
 /** Shows a file's name, which a stranger chose. */
-const untrusted = (text: string): HTMLElement => element("bdi", {}, markHidden(text));
+export const untrusted = (text: string): HTMLElement => element("bdi", {}, markHidden(text));
 
 const ADVICE = "Ask the sender for the original file, or ask another member to export the conversation.";
 const CONDITION = "These answers count only if the file comes from the right server.";

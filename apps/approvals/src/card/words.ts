@@ -10,7 +10,7 @@ import { requestWarning } from "../statements/rules/warnings.js";
 export interface CardWords extends MarkWords, Readonly<Record<ApprovalStatus, string>> {
   /** The label of the asker's name. */
   readonly asker: string;
-  /** The label of the request's time. */
+  /** The label of the request's time, which is only the asker's word. */
   readonly askedAt: string;
   /** The label of the deadline. */
   readonly deadline: string;
@@ -87,7 +87,7 @@ export const CARD_WORDS: CardWords = {
   disputed: "Two outcomes were signed",
   unknown: "Outcome not known on this device",
   asker: "Request from",
-  askedAt: "Asked",
+  askedAt: "Asker’s date",
   deadline: "Deadline",
   reference: "Reference",
   team: (need, count) => (count === 1 ? "Approver" : `${need} of ${count} must approve`),

@@ -6,9 +6,10 @@
 import { timeText } from "../../rules/content/text.js";
 import type { AgentAddress } from "../../rules/types.js";
 import type { Completeness, VerifiedExport } from "../../endpoint/verify.js";
+import { TIME_GAP_MS_MAX } from "./dates.js";
 import { devicesFinding } from "./devices.js";
 import { type FileMatching, filesFinding } from "./files.js";
-import { type Mark, type ReportedMessage, TIME_GAP_MS_MAX } from "./messages.js";
+import type { Mark, ReportedMessage } from "./messages.js";
 import { lookalikes, namesText } from "./names.js";
 
 /** The answer to one question about a valid file. */
@@ -18,6 +19,7 @@ export interface Finding {
     | "devices"
     | "completeness"
     | "order"
+    | "dates"
     | "context"
     | "wording"
     | "files"
@@ -35,7 +37,7 @@ export interface Finding {
 /** How many marks a finding repeats. Each message shows its own. */
 const MARKS_LISTED_MAX = 10;
 
-/** Returns the findings. Those about devices, order, context, wording and files are left out if the file gives nothing to say. */
+/** Returns the findings. Those about devices, order, dates, context, wording and files are left out if the file gives nothing to say. */
 export function findingsOf(
   result: VerifiedExport,
   messages: readonly ReportedMessage[],
@@ -47,6 +49,7 @@ export function findingsOf(
     ...devicesFinding(result.members),
     completeness(result),
     ...order(messages),
+    ...dates(messages),
     ...context(messages),
     ...wording(result, messages),
     ...filesFinding(matching),
@@ -56,7 +59,7 @@ export function findingsOf(
 }
 
 /** The number of posts that a member's own signatures cover. A signature for one post covers all earlier ones, through their hashes. */
-function reachOf(member: AgentAddress, { posts, anchors, complete }: VerifiedExport): number {
+export function reachOf(member: AgentAddress, { posts, anchors, complete }: VerifiedExport): number {
   const has = (signers: readonly { readonly agent: AgentAddress }[]) => signers.some(({ agent }) => agent === member);
   const signed = posts.findLast((post) => has(post.actionSigners) || has(post.durabilitySigners));
   return Math.max(
@@ -95,7 +98,7 @@ function content(result: VerifiedExport): Finding {
   };
 }
 
-const hasMore = ({ pending }: Completeness): boolean => pending.unfinished > 0 || pending.staged;
+export const hasMore = ({ pending }: Completeness): boolean => pending.unfinished > 0 || pending.staged;
 
 function confirmationText(word: Completeness, members: VerifiedExport["members"]): string {
   const { pending, posts } = word;
@@ -195,6 +198,15 @@ function order(messages: readonly ReportedMessage[]): Finding[] {
   const how =
     "Each author signed which message its own follows. That does not prove that it saw or read the earlier ones.";
   return [{ ...asked, support: "full", answer: "Yes, by each author's own word", details: [how] }];
+}
+
+function dates(messages: readonly ReportedMessage[]): Finding[] {
+  const { which, details } = marked(messages, "dates");
+  if (details.length === 0) return [];
+  const why =
+    "Each author chooses its own dates, and a clock can also be wrong by accident. The order of the messages does not rest on dates.";
+  const asked = { topic: "dates", question: "Do the authors' dates fit together?" } as const;
+  return [{ ...asked, support: "partial", answer: `No, see ${which}`, details: [...details, why] }];
 }
 
 /**

@@ -15,6 +15,7 @@ const context = (after, more) => data({ conclave: "context", at: NOW, after: aft
 function report(...posts) {
   return reportMessages({
     verified: true,
+    complete: [{ agent: "agent:ida", posts: 1, time: "2026-10-21T11:00:00Z" }],
     existedBefore: "2026-10-21T12:00:00Z",
     members: [{ agent: "agent:bob", issuedAt: "2026-10-01T00:00:00Z" }],
     posts: posts.map(([author, ...content], position) => ({
@@ -79,8 +80,8 @@ for (const [name, posts, expected] of [
   ],
   ["has no context, below two posts of another member", [CHAT, CHAT, ["bob", text("Yes")]], /as a reply to message 1/],
   ["has two contexts", [CHAT, ["bob", text("Yes"), context(null), context(1)]], /old, new or invalid/],
-  ["is older than its author", [["bob", text("I cancel"), context(null, { at: 0 })]], /time is wrong/],
-  ["is newer than the file", [["bob", text("I cancel"), context(null, { at: 2 * NOW })]], /time is wrong/],
+  ["is older than its author", [["bob", text("I cancel"), context(null, { at: 0 })]], /date is wrong/],
+  ["is newer than the file", [["bob", text("I cancel"), context(null, { at: 2 * NOW })]], /date is wrong/],
 ]) {
   test(`the marks of a post that ${name}`, () => {
     assert.match(
@@ -92,6 +93,40 @@ for (const [name, posts, expected] of [
     );
   });
 }
+
+const MINUTE = 60_000;
+const dated = (author, minutesAgo, after) => [author, text("Hi"), context(after, { at: NOW - minutesAgo * MINUTE })];
+const dateMarks = (...posts) => report(...posts).map(({ marks }) => marks.find(({ topic }) => topic === "dates")?.text);
+
+test("a date before that of the post it follows marks both posts alike, because either author can be the liar", () => {
+  const [question, answer] = dateMarks(dated("eve", 0, null), dated("bob", 3 * 24 * 60, 1));
+  assert.match(answer, /^Message 2 follows message 1, but has an earlier date\. .* does not show which\.$/);
+  assert.equal(question, answer);
+});
+
+test("a date that the server or its own author contradicts costs the other member no mark", () => {
+  const whichOf = (...posts) => dateMarks(...posts).map(Boolean);
+  assert.deepEqual(whichOf(dated("eve", -60, null), dated("bob", 1, 1)), [true, false]);
+  assert.deepEqual(whichOf(dated("ida", 0, null), dated("bob", 61, 1)), [true, false], "she confirmed an hour ago");
+  assert.deepEqual(whichOf(dated("bob", 9, null), dated("eve", 8, 1), dated("bob", 60, 2)), [false, false, true]);
+});
+
+test("clocks that differ by minutes, and a post that waited for the network, contradict no date", () => {
+  assert.deepEqual(dateMarks(dated("eve", 0, null), dated("bob", 4, 1)), [undefined, undefined]);
+  assert.deepEqual(dateMarks(dated("eve", 0, null), dated("bob", 600, null)), [undefined, undefined]);
+});
+
+test("an author's date is not stated as a fact", () => {
+  assert.equal(report(CHAT)[0].written, "Its author dates it 21 October 2026, 12:00:00 UTC, which is not proven.");
+});
+
+test("a soft hyphen gets a mark in data, and none in a text", () => {
+  const word = "Auftrags\xadbestätigung";
+  const [prose, value] = report(["eve", text(word)], ["eve", data(word)]);
+  assert.deepEqual([prose.parts[0].text, prose.marks], ["Auftragsbestätigung", []]);
+  assert.match(value.parts[0].text + value.marks[0].text, /⟨U\+00AD⟩.*hidden characters/);
+  assert.match(report(["eve", text("pay\xad\u0440al")])[0].marks[0].text, /look like others/);
+});
 
 test("a question or an answer of release 0.4.0 is data like any other: it is shown whole, and is marked", () => {
   const question = { conclave: "question", answers: { type: "boolean", title: "true pays" }, deadline: NOW, input: 7 };

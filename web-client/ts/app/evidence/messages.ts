@@ -4,19 +4,20 @@
  * `reportMessages`.
  *
  * The checks use each post's *context*: the time and the last seen post that its author claims. Nobody verifies that claim. So a
- * mark speaks only about its own post, and never says that an author saw another.
+ * mark never blames one member on another's word, and never says that an author saw a post.
  */
 import { type ContentReading, readContent } from "../../rules/content/read.js";
 import { type ShownPart, shownParts, timeText } from "../../rules/content/text.js";
 import type { HistoryEntry } from "../../rules/types.js";
 import type { ExportVerification } from "../../endpoint/verify.js";
+import { type DatedPost, dateMarks } from "./dates.js";
 import { disguisesOf } from "./disguises.js";
 import { namesText } from "./names.js";
 
 /** A reason why a message could be misread. */
 export interface Mark {
   /** The finding that it weakens. */
-  readonly topic: "order" | "wording";
+  readonly topic: "order" | "dates" | "wording";
   /** Whole sentences, which quote nothing from the post. */
   readonly text: string;
 }
@@ -36,9 +37,6 @@ export interface ReportedMessage {
   /** A sentence with the members that signed and stored it. */
   readonly signers: string;
 }
-
-/** How far two clocks may differ before the report warns. */
-export const TIME_GAP_MS_MAX = 300_000;
 
 /** A message that is quoted above its reply is shortened to this many characters. */
 const QUOTE_LENGTH_MAX = 400;
@@ -115,24 +113,6 @@ function overtaking(indexed: IndexedPost, earlier: Sequence): string | undefined
   return `Written before message ${first + 1}.${more} That is ${indexed.name}'s own word.`;
 }
 
-/** Compares an author's time only with the server's and its own, because another member's clock proves nothing against the author. */
-function impossibleTime(
-  { context, post, previousOwn }: IndexedPost,
-  earlier: Sequence,
-  result: ExportVerification,
-): string | undefined {
-  if (context === undefined) return undefined;
-  const registered = result.members.find(({ agent }) => agent === post.author)?.issuedAt;
-  if (registered !== undefined && Date.parse(registered) - context.at > TIME_GAP_MS_MAX)
-    return "Its time is wrong: the server issued its author's name only later.";
-  const dated = result.verified ? result.existedBefore : undefined;
-  if (dated !== undefined && context.at - Date.parse(dated) > TIME_GAP_MS_MAX)
-    return "Its time is wrong: the server dated this file earlier.";
-  if ((earlier.at(previousOwn)?.context?.at ?? 0) - context.at > TIME_GAP_MS_MAX)
-    return `Its time is earlier than the one that its author gave for message ${previousOwn + 1}.`;
-  return undefined;
-}
-
 /** Quotes a message above its reply. */
 function quote({ number, author, parts }: ReportedMessage): ReportedMessage["repliesTo"] {
   const words = parts.filter(({ kind }) => kind !== "sentence");
@@ -148,6 +128,7 @@ function quote({ number, author, parts }: ReportedMessage): ReportedMessage["rep
 export function reportMessages(result: ExportVerification): ReportedMessage[] {
   const sequence = new Sequence();
   const messages: ReportedMessage[] = [];
+  const dated: DatedPost[] = [];
   for (const post of result.posts) {
     const indexed = sequence.add(post, namesText([{ agent: post.author }], result.members));
     const { context } = indexed;
@@ -156,10 +137,12 @@ export function reportMessages(result: ExportVerification): ReportedMessage[] {
     const target = sequence.named(context?.replyTo);
     const quoted = target && messages[target.post.position];
     const isStray = context?.replyTo !== undefined && target === undefined;
+    const follows = [sequence.named(context?.after), target].flatMap((named) => named?.post.position ?? []);
+    dated.push({ post, context, follows });
     messages.push({
       number: post.position + 1,
       author: indexed.name,
-      written: context && `Written on ${timeText(context.at)}, by its author's word.`,
+      written: context && `Its author dates it ${timeText(context.at)}, which is not proven.`,
       repliesTo: quoted && quote(quoted),
       parts: shownParts(indexed),
       marks: [
@@ -168,10 +151,15 @@ export function reportMessages(result: ExportVerification): ReportedMessage[] {
           overtaking(indexed, sequence),
           isStray && "Answers a message which is not before it in this file.",
         ),
-        ...marksOf("wording", ...disguisesOf(post.content, indexed), impossibleTime(indexed, sequence, result)),
+        ...marksOf("wording", ...disguisesOf(post.content, indexed)),
       ],
       signers: `Signed by ${namesText(post.actionSigners, result.members)}. Stored by ${namesText(post.durabilitySigners, result.members)}.`,
     });
   }
-  return messages;
+  // A later post can contradict an earlier one's date.
+  const dates = dateMarks(dated, result);
+  return messages.map((message) => {
+    const text = dates.get(message.number - 1);
+    return text === undefined ? message : { ...message, marks: [...message.marks, { topic: "dates", text }] };
+  });
 }

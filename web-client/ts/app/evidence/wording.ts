@@ -2,10 +2,12 @@
  * The reader of a report knows nothing of Conclave. So this file puts the result of an export's verification into everyday English, in
  * which the Registry is "the server" and a post is a "message". Start at `explain`.
  */
-import type { ExportProblem, ExportVerification } from "../../endpoint/verify.js";
+import type { ExportProblem, ExportVerification, VerifiedExport } from "../../endpoint/verify.js";
 import { scopeText } from "./devices.js";
+import { isTidied } from "./disguises.js";
 import { type FileMatching, type ReportedFile, withoutFiles } from "./files.js";
 import { type Finding, findingsOf } from "./findings.js";
+import { openEndText, provenText } from "./headline.js";
 import { type ReportedMessage, reportMessages } from "./messages.js";
 import { namesText } from "./names.js";
 import type { Repair } from "./restore.js";
@@ -76,14 +78,15 @@ const REPAIRS: Record<Repair, string> = {
 };
 
 /** The end of the headline, for the first of these findings that the file does not fully support. */
-const DOUBTS: readonly (readonly [Finding["topic"], string])[] = [
+const doubtsOf = (result: VerifiedExport): (readonly [Finding["topic"], string])[] => [
   ["server", "the server is not checked yet"],
   ["content", "not every member signed to the end"],
   ["devices", "it is not clear who took part"],
   ["order", "a reply may be misread"],
   ["wording", "the text may mislead"],
+  ["dates", "some dates contradict each other"],
   ["files", "the attached files are not confirmed"],
-  ["completeness", "messages may be missing"],
+  ["completeness", openEndText(result)],
   ["time", "the file has no date"],
   ["context", "some replies do not say what they answer"],
 ];
@@ -93,6 +96,9 @@ export const WRONG_FILE = "a supplied file is the wrong one";
 
 const NO_CONTEXT =
   "Some messages do not say what they follow. For those, the order does not show what their author had seen.";
+
+const TIDIED =
+  "Soft hyphens and the like, as in pasted text, are not shown. They change no word for a reader, but a program may not have recognized such a word.";
 
 function repairRemarks(repairs: Iterable<Repair>): string[] {
   const undone = Array.from(repairs, (repair) => REPAIRS[repair]).join(", ");
@@ -144,16 +150,20 @@ export function explain(
   const { posts, members } = result;
   const findings = findingsOf(result, messages, matching, isKeyTrusted);
   const weak = findings.filter(({ support }) => support !== "full").map(({ topic }) => topic);
-  const doubt = matching.strays.length > 0 ? WRONG_FILE : DOUBTS.find(([topic]) => weak.includes(topic))?.[1];
+  const doubt = matching.strays.length > 0 ? WRONG_FILE : doubtsOf(result).find(([topic]) => weak.includes(topic))?.[1];
   const contents = `The file has ${posts.length} ${posts.length === 1 ? "message" : "messages"} between ${namesText(members, members)}.`;
   // An old file is as valid as a new one, so its date belongs beside the verdict.
   const end = findings.find(({ topic, support }) => topic === "completeness" && support === "full");
   return {
-    headline: `The signatures are valid${doubt === undefined ? "" : `, but ${doubt}`}`,
+    headline: `${provenText(result, isKeyTrusted)}${doubt === undefined ? "" : `, but ${doubt}`}`,
     summary: [contents, scopeText(members), isKeyTrusted && end && `${end.answer}.`, trustText(isKeyTrusted)]
       .filter(Boolean)
       .join(" "),
-    remarks: messages.some(({ written }) => written === undefined) ? [NO_CONTEXT, ...remarks] : remarks,
+    remarks: [
+      ...(messages.some(({ written }) => written === undefined) ? [NO_CONTEXT] : []),
+      ...(posts.some(({ content }) => isTidied(content)) ? [TIDIED] : []),
+      ...remarks,
+    ],
     messages,
     files: matching.files,
     findings,

@@ -12,7 +12,7 @@ import { type DecisionPayload, type NamedFile, parseStatement, type Statement } 
 
 /** What an author says about its own post. Nobody else vouches for it. */
 export interface PostContext {
-  /** When the post was written, in milliseconds since the epoch. */
+  /** The date that the author gives the post, in milliseconds since the epoch. It can be false. */
   readonly at: number;
   /**
    * The `hash` of the last post of another member that the author was shown, certified or not; `null` if there was none.

@@ -48,7 +48,7 @@ test("a row has every field that the report shows of its post", () => {
     hello("b"),
     post("c", { author: OWN, content: withContext("yes", { at: 7e11, after: hashOf("b"), replyTo: hashOf("a") }) }),
   );
-  const report = reportMessages({ verified: true, members: [], posts: entries });
+  const report = reportMessages({ verified: true, complete: [], members: [], posts: entries });
   const shown = rows(entries);
   assert.deepEqual(
     shown.map(({ parts }) => parts),

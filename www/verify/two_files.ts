@@ -1,0 +1,54 @@
+/** Lays out the comparison of two exports: how they relate, and the messages that only one of them has. */
+import type { Report } from "@conclave/client/verify";
+import { element } from "../shared/dom.js";
+import type { Comparison } from "./comparison.js";
+import { postsView } from "./posts.js";
+import { untrusted } from "./views.js";
+
+/** A file with its report. */
+export interface CheckedExport {
+  readonly file: File;
+  readonly report: Report;
+}
+
+export type TwoExports = readonly [CheckedExport, CheckedExport];
+
+const UNCHECKED = "The server is not checked yet, so anybody could have made both files.";
+
+/** Only a file's own verdict can be green. */
+const TONES: Record<Comparison["kind"], string> = {
+  same: "conditional",
+  longer: "conditional",
+  conflict: "bad",
+  unrelated: "partial",
+};
+
+export function comparisonView(both: TwoExports, { kind, headline, summary }: Comparison): HTMLElement {
+  const isUnchecked = kind !== "unrelated" && both.some(({ report }) => report.verdict === "intact");
+  return element(
+    "section",
+    {
+      class: `verdict ${TONES[kind]}`,
+      tabindex: "-1",
+      "aria-labelledby": "comparison",
+      "data-testid": "comparison",
+      "data-comparison": kind,
+    },
+    ...both.map(({ file }, index) => element("p", { class: "file-name" }, `File ${index + 1}: `, untrusted(file.name))),
+    element("h2", { id: "comparison" }, headline),
+    element("p", {}, summary),
+    isUnchecked ? element("p", { class: "note" }, UNCHECKED) : null,
+  );
+}
+
+/** The messages that only one file has come first, because the reader is looking for them. */
+export function comparedPostsView(both: TwoExports, { kind, shared, main }: Comparison): HTMLElement[] {
+  const { report } = both[main];
+  if (kind === "same" || kind === "unrelated") return postsView(report);
+  return [
+    ...both.flatMap((one, index) =>
+      postsView(one.report, { id: `only-${index + 1}`, title: `Only in file ${index + 1}`, start: shared }),
+    ),
+    ...postsView(report, { id: "messages", title: "In both files", start: 0, end: shared }),
+  ];
+}
