@@ -79,29 +79,30 @@ test("a device that waits to be accepted is not asked, and gets the open request
   assert.partialDeepStrictEqual(await asked, { outcome: "approved", decisions: [{ device: added.address }] });
 });
 
-test("a user's own tab gets the open request, although five private windows have pushed it out", async (t) => {
+test("an open tab gets a request, although five private windows have pushed it out before it was ever asked", async (t) => {
   const shop = await program(t, "windows");
   const own = await device(t, "wim");
-  await submitApproval(shop, "user:wim", { ...ORDER, key: "first" });
-  await (await requestOn(own, shop)).approve();
-  await requestApproval(shop, "user:wim", { ...ORDER, key: "first" });
   for (const number of [1, 2, 3, 4, 5]) await (await device(t, "wim", `private-${number}`)).close();
   assert.equal((await listDevices(shop, "user:wim", { maxAgeMs: 0 }))[0].state, "idle");
-  await submitApproval(shop, "user:wim", ORDER);
-  assert.equal((await requestOn(own, shop)).key, ORDER.key);
+  // The page names no asker, so it says no hello.
+  const listed = (key) =>
+    until(`the request ${key}`, async () => (await approvals(own).load()).requests.some((one) => one.key === key));
+  for (const key of ["first", "second"]) {
+    await submitApproval(shop, "user:wim", { ...ORDER, key });
+    await listed(key);
+  }
 });
 
-test("a tab that is opened again after five private windows gets the request that it has missed", async (t) => {
+test("a closed tab that five private windows have pushed out costs one request, and gets the others when it is opened", async (t) => {
   const shop = await program(t, "reopened");
-  await findApproval(shop, "starts the asker");
   const first = await device(t, "una");
-  approvals(first, { from: [shop.address] }).subscribe(() => undefined);
-  await until("the hello", async () => (await first.conversations())[0]?.posts === 1);
   await first.close();
   for (const number of [1, 2, 3, 4, 5]) await (await device(t, "una", `private-${number}`)).close();
-  await submitApproval(shop, "user:una", ORDER);
-  assert.equal((await shop.history(first.address)).total, 1, "an idle device is not asked");
-  assert.equal((await requestOn(await device(t, "una"), shop)).key, ORDER.key);
+  const keys = ["a", "b", "c"];
+  for (const key of keys) await submitApproval(shop, "user:una", { ...ORDER, key });
+  assert.equal(shop.state.posts.filter(({ address }) => address === first.address).length, 1);
+  const list = approvals(await device(t, "una"));
+  await until("all requests", async () => (await list.load()).requests.length === keys.length);
 });
 
 test("an asker whose values are full refuses new requests, and still ends an open one", async (t) => {

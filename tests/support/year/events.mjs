@@ -240,6 +240,7 @@ export const EVENTS = {
         await world.pass(SECOND);
         device.clear();
       }
+      world.noteLimit("displacedDevices");
       ask(world, { ...terms, to: [user] });
       // A tab that stays open is active again after its daily report.
       await world.pass(closesOwnTab ? Math.min(terms.openMs / 2, HOUR) : DAY + SOON);

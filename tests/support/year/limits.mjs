@@ -10,6 +10,8 @@ export const SMALL_LIMITS = {
   /** It takes three users to use these up. */
   openPerAddressee: 12,
   devicesPerRequest: 12,
+  /** So only its hello brings a tab back that five private windows have pushed out. */
+  displacedDevices: 0,
   messagesPerDevice: 2,
 
   // The engine's quotas, in bytes of content, and that of the store's values.

@@ -38,7 +38,7 @@ export const MISTAKES = {
     right: "return since.length >= ACTIVE.devices;",
     wrong: "return false;",
     foundBy: "a device has every open request",
-    seed: 7,
+    seed: 10,
   },
   "the-addressee-pays": {
     file: "apps/approvals/src/asking/rules/asked.ts",

@@ -85,9 +85,11 @@ export class FanOut {
     const endpoint = this.#endpoint;
     const directory = this.#directory;
     try {
-      const { devices, isFresh } = await directory.devices(user, Math.max(endpoint.clock.now() - since, 0) + 1);
+      const maxAgeMs = Math.max(endpoint.clock.now() - since, 0) + 1;
+      const { devices, isFresh, displaced } = await directory.devices(user, maxAgeMs);
       const listed = devices.filter(({ agent }) => agent !== endpoint.address);
-      const found = chooseDevices(listed, [...mailbox.devices, ...heard]);
+      const latest = displaced.slice(0, this.#limits.displacedDevices);
+      const found = chooseDevices(listed, [...mailbox.devices, ...heard], latest, mailbox.silent);
       const chosen = listed.filter(({ agent }) => found.devices.includes(agent));
       await Promise.all(chosen.map(({ agent }) => directory.requireDeviceOf(user, agent)));
       endpoint.log.debug("devices found", { to: user, devices: chosen.length });
@@ -97,6 +99,7 @@ export class FanOut {
       endpoint.log.failed("looking up devices", error, { user });
       return {
         devices: mailbox.devices,
+        silent: mailbox.silent,
         lookup: failureReason(error) === "network" ? "network" : "refused",
         error,
       };

@@ -28,7 +28,7 @@ import type { OutboxParts } from "./device_queue.js";
 import { FanOut, type Lookup } from "./fan_out.js";
 import { boxOf, OUTBOX_PREFIX, OutboxStore } from "./outbox_store.js";
 import { INDEX, isPaidBy, type Kind, nameOf, type NewEntry, newEntry, withOtherPayer } from "./rules/entry.js";
-import { type Obstacle, obstacleOf } from "./rules/mailbox.js";
+import { type Obstacle, obstacleOf, withSignOfLife } from "./rules/mailbox.js";
 import { RecentSet } from "./rules/recent_set.js";
 import { Sender } from "./sender.js";
 
@@ -203,6 +203,8 @@ export class Outbox {
     // An attempt that has begun before this sign of life may still drop the device from the mailbox.
     await this.#attempts.drained([user]);
     const mailbox = await this.#store.mailboxOf(user);
+    if (mailbox.silent?.includes(device))
+      await this.#store.changeMailbox(mailbox, (stored) => withSignOfLife(stored, device));
     if ((await this.#store.someEntryIn(mailbox.box)) === undefined) return;
     await (mailbox.devices.includes(device) ? this.#post(user) : this.#deliver(user, { since, heard: [device] }));
   }

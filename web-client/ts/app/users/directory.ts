@@ -46,6 +46,8 @@ const retiredEntriesOf = (user: UserAddress, { devices }: DeviceList) =>
 export interface FoundDevices {
   readonly devices: readonly Device[];
   readonly isFresh: boolean;
+  /** The idle ones that newer devices have pushed out, and that may still be open. The one that was opened last comes first. */
+  readonly displaced: readonly AgentAddress[];
 }
 
 /** A device is retired, and the Registry no longer says whose it was. */
@@ -96,7 +98,11 @@ export class Directory {
    */
   async devices(user: UserAddress, maxAgeMs: number, wanted?: AgentAddress): Promise<FoundDevices> {
     const stored = await this.#values.get<DeviceList>(listKey(user));
-    const found = (list: DeviceList, isFresh: boolean) => ({ devices: devicesOf(list, user, this.asks), isFresh });
+    const found = (list: DeviceList, isFresh: boolean) => ({
+      devices: devicesOf(list, user, this.asks),
+      isFresh,
+      displaced: list.displaced ?? [],
+    });
     // Retiring is final, so no answer can change it.
     if (stored?.devices.some(({ agent, state }) => agent === wanted && state === "retired")) return found(stored, true);
     // A fresh answer must not be older than this call, so it cannot be shared.

@@ -40,6 +40,20 @@ export interface DeviceList {
   readonly hasBegun: boolean;
   /** Oldest first. A device is `first` if the first answer with any device had it. A later one is `new` until the app accepts it. */
   readonly devices: readonly (ListedDevice & { readonly standing: "first" | "new" | "accepted" })[];
+  /**
+   * The idle devices that newer ones may have pushed out, so that their tabs may still be open. They are in the Registry's order: the one
+   * that was opened last comes first.
+   */
+  readonly displaced?: readonly AgentAddress[];
+}
+
+/** `ACTIVE_DEVICES_MAX` of the Registry. */
+const ACTIVE_MAX = 5;
+
+function displacedIn(answer: readonly ListedDevice[]): AgentAddress[] {
+  const inState = (wanted: Device["state"]) => answer.flatMap(({ agent, state }) => (state === wanted ? [agent] : []));
+  // With a free slot, a device is idle only because it has not been open for 30 days.
+  return inState("active").length < ACTIVE_MAX ? [] : inState("idle");
 }
 
 /**
@@ -74,6 +88,7 @@ export function withAnswer(
     askedAt: isOutdated ? before.askedAt : askedAt,
     hasBegun: before?.hasBegun === true || answer.length > 0,
     devices: [...devices.values()].sort((a, b) => a.registeredAt - b.registeredAt || (a.agent < b.agent ? -1 : 1)),
+    displaced: isOutdated ? (before.displaced ?? []) : displacedIn(answer),
   };
 }
 

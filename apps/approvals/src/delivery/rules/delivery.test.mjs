@@ -11,6 +11,7 @@ import {
   obstacleOf,
   withAttempt,
   withLookup,
+  withSignOfLife,
 } from "./mailbox.ts";
 import { obstacleTo } from "./window.ts";
 
@@ -65,6 +66,20 @@ test("a lookup chooses the active devices and the idle ones that answer, and say
     none.map((found) => obstacleOf(withLookup(newMailbox(BEN, "box"), found, 0))),
     ["away", "unaccepted", "suspended", "no-device"],
   );
+});
+
+test("a device that was pushed out is chosen until it stays silent, and again after a sign of life", () => {
+  const listed = [
+    { agent: LAPTOP, state: "idle", isAccepted: true },
+    { agent: PHONE, state: "active", isAccepted: true },
+  ];
+  const lookUp = (mailbox) => withLookup(mailbox, chooseDevices(listed, mailbox.devices, [LAPTOP], mailbox.silent), 0);
+  const first = lookUp(newMailbox(BEN, "box"));
+  assert.deepEqual(first.devices, [PHONE, LAPTOP]);
+  const results = [{ device: LAPTOP, wait: "away", isReached: false, isGone: true }];
+  const silent = lookUp(withAttempt(first, { results, has: "nothing", isOnline: true, now: 0 }));
+  assert.deepEqual(lookUp(silent).devices, [PHONE]);
+  assert.deepEqual(lookUp(withSignOfLife(silent, LAPTOP)).devices, [PHONE, LAPTOP]);
 });
 
 /** Ben's mailbox, with one device. */

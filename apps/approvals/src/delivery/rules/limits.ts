@@ -10,6 +10,8 @@ export interface ApprovalLimits {
   readonly openPerAddressee: number;
   /** The devices of one user that one request goes to. Only that user can use them up. */
   readonly devicesPerRequest: number;
+  /** Of the devices that newer ones have pushed out, this many get a request to find out whether they are still open. */
+  readonly displacedDevices: number;
   /** The replies of `onApproval` that may wait for one device. */
   readonly messagesPerDevice: number;
 }
@@ -18,5 +20,6 @@ export const APPROVAL_LIMITS: ApprovalLimits = {
   openPerCauser: 100,
   openPerAddressee: 1_000,
   devicesPerRequest: 100,
+  displacedDevices: 20,
   messagesPerDevice: 256,
 };

@@ -23,6 +23,8 @@ export interface Mailbox {
   readonly box: string;
   /** The devices that get new requests, by the last lookup. */
   readonly devices: readonly AgentAddress[];
+  /** The idle devices that were sent a request, and have not answered since. A lookup does not choose them again. */
+  readonly silent?: readonly AgentAddress[] | undefined;
   /** Why that lookup may have missed a device. */
   readonly lookup?: Obstacle | undefined;
   /** The devices for which something waits, and why. */
@@ -45,7 +47,7 @@ export const newMailbox = (to: Party, box: string): Mailbox => ({
 const nextMidnight = (now: number): number => (Math.floor(now / DAY_MS) + 1) * DAY_MS;
 
 /** The result of a lookup. */
-export type ChosenDevices = Pick<Mailbox, "devices" | "lookup">;
+export type ChosenDevices = Pick<Mailbox, "devices" | "silent" | "lookup">;
 
 /** The devices that are newly chosen. They may lack older requests. */
 export const joinedIn = (found: ChosenDevices, before: ChosenDevices): AgentAddress[] =>
@@ -53,38 +55,54 @@ export const joinedIn = (found: ChosenDevices, before: ChosenDevices): AgentAddr
 
 /**
  * Chooses the devices that get new requests: the active ones, and the idle ones that have not stopped answering.
- * `answering` has the devices that were chosen before, and those that have just been heard.
+ *
+ * `answering` has the devices that were chosen before, and those that have just been heard. The `displaced` ones were pushed out by newer
+ * devices, and only a post can show whether they are still open. So they are chosen until they are `silent`.
  */
-export function chooseDevices(listed: readonly Device[], answering: readonly AgentAddress[]): ChosenDevices {
+export function chooseDevices(
+  listed: readonly Device[],
+  answering: readonly AgentAddress[],
+  displaced: readonly AgentAddress[] = [],
+  wereSilent: readonly AgentAddress[] = [],
+): ChosenDevices {
   const inUse = listed.filter(({ state }) => state !== "retired");
-  const open = inUse.filter(
-    ({ agent, state }) => state === "active" || (state === "idle" && answering.includes(agent)),
-  );
+  const silent = wereSilent.filter((agent) => displaced.includes(agent) && !answering.includes(agent));
+  const mayBeOpen = ({ agent, isAccepted }: Device): boolean =>
+    answering.includes(agent) || (isAccepted && displaced.includes(agent) && !silent.includes(agent));
+  const active = inUse.filter(({ state }) => state === "active");
+  // The active ones come first, because a request goes to a limited number.
+  const open = [...active, ...inUse.filter((device) => device.state === "idle" && mayBeOpen(device))];
   const devices = open.flatMap(({ agent, isAccepted }) => (isAccepted ? [agent] : []));
-  if (inUse.some(({ state }) => state === "suspended")) return { devices, lookup: "suspended" };
-  if (devices.length < open.length) return { devices, lookup: "unaccepted" };
-  return { devices, lookup: devices.length > 0 ? undefined : inUse.length > 0 ? "away" : "no-device" };
+  if (inUse.some(({ state }) => state === "suspended")) return { devices, silent, lookup: "suspended" };
+  if (devices.length < open.length) return { devices, silent, lookup: "unaccepted" };
+  return { devices, silent, lookup: devices.length > 0 ? undefined : inUse.length > 0 ? "away" : "no-device" };
 }
+
+/** Records a sign of life. */
+export const withSignOfLife = (mailbox: Mailbox, device: AgentAddress): Mailbox => ({
+  ...mailbox,
+  silent: mailbox.silent?.filter((other) => other !== device),
+});
 
 /** Whether a lookup has failed. Requests that were made since may lack their devices. */
 export const hasFailed = ({ lookup }: ChosenDevices): boolean => lookup === "network" || lookup === "refused";
 
 /** Records a lookup. A device that has joined is `pending`, so its entries are posted also after a crash. */
 export function withLookup(mailbox: Mailbox, found: ChosenDevices, now: number): Mailbox {
-  const { devices, lookup } = found;
+  const { devices, silent, lookup } = found;
   const joined = joinedIn(found, mailbox);
   const waits = { ...mailbox.waits, ...Object.fromEntries(joined.map((device) => [device, "pending" as const])) };
-  return { ...mailbox, devices, lookup, waits, reviewAt: nextMidnight(now) };
+  return { ...mailbox, devices, silent, lookup, waits, reviewAt: nextMidnight(now) };
 }
 
 export const isReviewDue = ({ reviewAt = Infinity }: Mailbox, now: number): boolean => reviewAt <= now;
 
 /** A mailbox without entries waits for nothing. It stays only to remember a user's devices, a stall or a review. */
 export function emptied(mailbox: Mailbox, now: number): Mailbox | undefined {
-  const { to, box, devices, stall } = mailbox;
+  const { to, box, devices, silent, stall } = mailbox;
   const reviewAt = isReviewDue(mailbox, now) ? undefined : mailbox.reviewAt;
   const isWorthKeeping = (stall ?? reviewAt) !== undefined || (isUser(to) && devices.length > 0);
-  return isWorthKeeping ? { to, box, devices, waits: {}, stall, reviewAt } : undefined;
+  return isWorthKeeping ? { to, box, devices, silent, waits: {}, stall, reviewAt } : undefined;
 }
 
 /** What came of the attempt to post one device's queue. */
@@ -123,10 +141,11 @@ export function withAttempt(before: Mailbox, attempt: Attempt): Mailbox | undefi
     if (wait === undefined || isGone) delete waits[device];
     else waits[device] = wait;
   const devices = before.devices.filter((device) => !gone.includes(device));
+  const silent = [...new Set([...(before.silent ?? []), ...gone])];
   const stall = results.some(({ isReached }) => isReached) ? undefined : before.stall;
-  if (has === "nothing") return emptied({ ...before, devices, stall }, now);
+  if (has === "nothing") return emptied({ ...before, devices, silent, stall }, now);
   const lookup = before.lookup ?? (devices.length === 0 && gone.length > 0 ? "away" : undefined);
-  const posted = { ...before, devices, lookup, waits, stall, reviewAt: before.reviewAt ?? nextMidnight(now) };
+  const posted = { ...before, devices, silent, lookup, waits, stall, reviewAt: before.reviewAt ?? nextMidnight(now) };
   const stalled = { ...posted, stall: stallAfter(posted, attempt) };
   return { ...stalled, retry: retryAfter(stalled, attempt) };
 }
