@@ -38,7 +38,7 @@ function useLocalPushService() {
 }
 
 /** Runs in the service worker. Reports each notification and the end of each push. */
-function serviceWorker({ handlePush, handleSubscriptionChange }, options) {
+function serviceWorker({ handleNotificationClick, handlePush, handleSubscriptionChange }, options) {
   const report = (entry) => fetch("/report", { method: "POST", body: JSON.stringify(entry) });
   const show = self.registration.showNotification.bind(self.registration);
   self.registration.showNotification = async (title, details) => {
@@ -59,6 +59,11 @@ function serviceWorker({ handlePush, handleSubscriptionChange }, options) {
     await report({ id, outcome });
   };
   self.addEventListener("push", (event) => event.waitUntil(onPush(event)));
+  // DevTools cannot click a notification. Without a real click, the browser refuses the focus.
+  self.addEventListener("message", async () => {
+    const [notification] = await self.registration.getNotifications();
+    handleNotificationClick({ notification, waitUntil: (clicked) => clicked.catch(() => undefined) });
+  });
 }
 
 const project = makeProject();
@@ -205,12 +210,8 @@ async function send(from, ...texts) {
   await from.settled({ quietMs: 0 });
 }
 
-/** The notifications for posts since the last call. Whether a post was certified by then depends on the machine's speed. */
-const postsShown = () =>
-  shown
-    .splice(0)
-    .filter((text) => text !== "News for Bob")
-    .map((text) => text.replace(" (not certified yet)", ""));
+/** The notifications for posts since the last call. */
+const postsShown = () => shown.splice(0).filter((text) => text !== "News for Bob");
 
 test("a first post is certified while no page is open, and replaces the plain notification", async () => {
   await stopWorker();
@@ -227,6 +228,11 @@ test("a first post is certified while no page is open, and replaces the plain no
   // The message is still there for the app.
   const text = await page.evaluate(async () => (await window.bob.messages().next()).value.message.content[0].text);
   assert.equal(text, "first");
+
+  // A click takes the open page to the conversation, without loading it again.
+  await page.evaluate(async () => (await navigator.serviceWorker.ready).active.postMessage("click"));
+  await page.waitForURL(`${origin}/#conversation=${encodeURIComponent(alice.address)}`);
+  assert.equal(await page.evaluate(() => window.bob.address), bob);
 });
 
 test("five queued posts are certified, and each is shown once", async () => {
@@ -239,15 +245,11 @@ test("five queued posts are certified, and each is shown once", async () => {
   );
 });
 
-test("the posts of an author who has left are shown as not certified, and not again when they are", async () => {
+test("the posts of an author who has left are shown under her name alone, and not again when they are certified", async () => {
   await send(alice, "gone", "too");
   await alice.close();
   assert.equal(await push(), "done");
-  assert.deepEqual(shown.splice(0), [
-    "News for Bob",
-    "alice (not certified yet): gone",
-    "alice (not certified yet): too",
-  ]);
+  assert.deepEqual(shown.splice(0), ["News for Bob", "alice: gone", "alice: too"]);
   alice = await openAlice();
   await pushUntilCertified();
   assert.equal((await alice.history(bob)).total, 8);

@@ -9,6 +9,7 @@ export {
   handlePush,
   handleSubscriptionChange,
   type NotificationClickEvent,
+  type PostDescription,
   type PushMessageEvent,
 } from "./app/notifications/push.js";
 export { ConclaveError } from "./rules/errors.js";

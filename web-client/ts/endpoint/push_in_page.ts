@@ -4,7 +4,7 @@
  */
 import type { EndpointEvent, EndpointState } from "../rules/events.js";
 import type { Log } from "../rules/log/log.js";
-import { IS_APP_OPEN } from "../rules/push.js";
+import { GO_TO, IS_APP_OPEN } from "../rules/push.js";
 
 /** The part of `Endpoint` that this file uses. */
 interface InPage {
@@ -15,12 +15,14 @@ interface InPage {
   followSubscription(registration: ServiceWorkerRegistration, isServed: boolean): Promise<void>;
 }
 
-/** Tells the service worker that the app is open, and keeps the subscription with its agent. Settles when the endpoint ends. */
+/** Answers the service worker, and keeps the subscription with its agent. Settles when the endpoint ends. */
 export async function servePushInPage(endpoint: InPage): Promise<void> {
   const workers = "document" in globalThis ? navigator.serviceWorker : undefined;
   if (workers === undefined) return;
   const answer = ({ data, ports }: MessageEvent): void => {
     if (data === IS_APP_OPEN && endpoint.state.push !== undefined) ports[0]?.postMessage(true);
+    // The service worker itself can navigate only a page that was loaded after its installation.
+    if (typeof data === "string" && data.startsWith(GO_TO)) location.assign(data.slice(GO_TO.length));
   };
   const follow = async (): Promise<void> => {
     for (const registration of await workers.getRegistrations()) {

@@ -6,6 +6,9 @@
 /** A service worker sends this message to a page, with a port. The page answers if it has an agent open that gets pushes. */
 export const IS_APP_OPEN = "conclave: is the app open?";
 
+/** After a click on a post's notification, a service worker sends this text and an address to a page. The page goes there. */
+export const GO_TO = "conclave: go to ";
+
 /** What an agent and one service worker's registration have at one moment. */
 export interface SubscriptionFacts {
   /** The address that the agent has stored for this registration. `undefined` if it wants no pushes here. */

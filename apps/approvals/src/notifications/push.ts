@@ -25,11 +25,11 @@ export function handlePush(
   return handlePushWith(event, options, describe, openRequests);
 }
 
-/** A request has its asker's own signature, so it needs no warning that it is not certified. The page shows the rest of it. */
+/** A request's notification has only its question. The page shows the rest of it. */
 const askerAndText: DescribePost = (post, from) => {
   const { approval, text } = readContent(post.content);
-  if (approval === undefined) return authorAndText(post, from);
-  return { title: markHidden(from.slice(from.indexOf(":") + 1)), body: markHidden(tidyProse(text)) };
+  const description = authorAndText(post, from);
+  return approval === undefined ? description : { ...description, body: markHidden(tidyProse(text)) };
 };
 
 /** Stores the known askers' new requests and outcomes, and finds each post whose request this device can still decide. */

@@ -44,14 +44,25 @@ export interface NotificationClickEvent {
   waitUntil(promise: Promise<unknown>): void;
 }
 
+/** What the notification for a post shows, and where it leads. */
+export interface PostDescription {
+  /** The first line, such as the author's name. */
+  readonly title: string;
+  /** The text below it. At most 500 characters are shown. */
+  readonly body: string;
+  /**
+   * The page that a click opens, in the service worker's origin. It may be relative to its scope. The default is the `navigate` of
+   * `enablePush`, with the fragment `#conversation=ADDRESS` unless it has another.
+   */
+  readonly navigate?: string | URL | undefined;
+}
+
 /**
- * Words the notification for a post. A `PostEvent` is signed by its author, but not certified yet. If it throws, the error is
- * reported as uncaught, and that post gets no notification of its own. `from` is the author's user, or else the author.
+ * Describes the notification for a post. A `PostEvent` is signed by its author, but not certified yet. `from` is the author's user, or an
+ * agent without one. If the function throws or names a page of another origin, the error is reported as uncaught, and that post gets no
+ * notification of its own.
  */
-export type DescribePost = (
-  post: PostEvent | Message,
-  from: AgentAddress | UserAddress,
-) => { readonly title: string; readonly body: string };
+export type DescribePost = (post: PostEvent | Message, from: AgentAddress | UserAddress) => PostDescription;
 
 /**
  * Handles a push of `Endpoint.enablePush`. Shows a plain notification at once, opens the agent, lets it sign and vote, and replaces that
@@ -95,10 +106,11 @@ export function handlePushWith(
 }
 
 /**
- * Closes a notification of {@link handlePush}, and focuses the app or opens its page. It ignores the app's other notifications.
+ * Closes a notification of {@link handlePush}, and opens its page. If the app is open, that window gets the focus. For a post, it also goes
+ * to the post's page, without a reload if only the fragment differs. It ignores the app's other notifications.
  *
- * To find the app, it sends the text `conclave: is the app open?` to your pages. Ignore that in your own `message` listener.
- * An endpoint that you open inside a worker of your own does not answer it.
+ * It sends texts that begin with `conclave: ` to your pages. Ignore those in your own `message` listener. An endpoint that you open inside
+ * a worker of your own does not get them.
  */
 export function handleNotificationClick(event: NotificationClickEvent): void {
   event.waitUntil(Tray.follow(event.notification));
@@ -171,7 +183,6 @@ async function handle(
 }
 
 /** The default words of a notification: its author's name, and its text. */
-export function authorAndText(post: PostEvent | Message, from: AgentAddress | UserAddress): ReturnType<DescribePost> {
-  const name = markHidden(from.slice(from.indexOf(":") + 1));
-  return { title: post.kind === "post" ? `${name} (not certified yet)` : name, body: contentText(post.content) };
+export function authorAndText(post: PostEvent | Message, from: AgentAddress | UserAddress): PostDescription {
+  return { title: markHidden(from.slice(from.indexOf(":") + 1)), body: contentText(post.content) };
 }

@@ -5,6 +5,7 @@ import { beforeEach, test } from "node:test";
 import { Tray } from "./tray.ts";
 
 const HOME = "https://app.example/chat/";
+const ALICE = "#conversation=agent%3Aalice";
 
 /** The notifications by tag, the pages that were opened, and the uncaught errors. */
 let showing, opened, reported;
@@ -34,7 +35,18 @@ test("a click opens only a page of the app, whatever address the deployment has 
     await (await push(navigate)).update(unseen([post("a", "hello")]), careless);
     await Tray.follow(showing.get("conclave a"));
   }
-  assert.deepEqual(opened, ["https://app.example/inbox", ...foreign.map(() => HOME)]);
+  assert.deepEqual(
+    opened,
+    ["https://app.example/inbox", ...foreign.map(() => HOME)].map((page) => page + ALICE),
+  );
+});
+
+test("the app can choose a post's page, but none of another site, and its own fragment stays", async () => {
+  const byText = ({ content }) => ({ title: "Alice", body: "", navigate: content[0].text });
+  const posts = [post("a", "deals/7"), post("b", "//evil.example/"), post("c", undefined)];
+  await (await push(`${HOME}#/inbox`)).update(unseen(posts), byText);
+  for (const notification of [...showing.values()]) await Tray.follow(notification);
+  assert.deepEqual([opened, reported], [[`${HOME}deals/7`, `${HOME}#/inbox`], ["TypeError"]]);
 });
 
 /** Gives the browser these windows, and returns the paths of those that get the focus. */
@@ -45,7 +57,7 @@ function withWindows(...windows) {
       url: new URL(path, HOME).href,
       visibilityState,
       focus: async () => focused.push(path),
-      postMessage: (_, [port]) => isApp && port.postMessage(true),
+      postMessage: (_, [port]) => isApp && port?.postMessage(true),
     }));
   return focused;
 }

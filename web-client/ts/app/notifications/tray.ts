@@ -5,8 +5,10 @@
  * Browsers require a notification for each push. So a generic placeholder, the *plain* notification, is shown at once, and is closed
  * when the posts have their own.
  */
+import { GO_TO } from "../../rules/push.js";
+import type { Address } from "../../rules/types.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
-import type { DescribePost, PushMessageEvent } from "./push.js";
+import type { DescribePost, PostDescription, PushMessageEvent } from "./push.js";
 import { firstWithApp, scope, windows } from "./scope.js";
 import type { Unseen } from "./unseen.js";
 
@@ -60,12 +62,13 @@ export class Tray {
       Boolean(event.notification) || /^https:\/\/[^/]*\.push\.apple\.com\//.test(subscription?.endpoint ?? "");
     const visible = isSafari ? [] : (await windows()).filter(({ visibilityState }) => visibilityState === "visible");
     const isHidden = (await firstWithApp(visible, ANSWER_MS.push)) !== undefined;
-    const tray = new Tray(plainOf(event), isHidden);
-    if (!isHidden && !event.notification) await tray.#show(tray.#plain.title, { tag: TAG, renotify: true });
+    const plain = plainOf(event);
+    const tray = new Tray(plain, isHidden);
+    if (!isHidden && !event.notification) await tray.#show(plain.title, plain.navigate, { tag: TAG, renotify: true });
     return tray;
   }
 
-  /** Handles a click on a notification: focuses the app's window, or opens one. */
+  /** Handles a click on a notification: focuses the app's window and takes it to a post's page, or opens a window. */
   static async follow(notification: Notification): Promise<void> {
     if (notification.tag !== TAG && !isOfPost(notification)) return;
     notification.close();
@@ -74,6 +77,7 @@ export class Tray {
     // A frozen page cannot answer. At the address that would open, it is the app all the same.
     const open =
       (await firstWithApp(all, ANSWER_MS.click)) ?? all.find(({ url }) => url.split("#")[0] === navigate.split("#")[0]);
+    if (isOfPost(notification) && open?.url !== navigate) open?.postMessage(GO_TO + navigate, []);
     await (open?.focus() ?? scope.clients.openWindow(navigate));
   }
 
@@ -88,10 +92,11 @@ export class Tray {
     if (this.#state === "hidden") return;
     let shown = 0;
     for (const [post, from] of posts) {
-      const words = wordsFor(() => describe(post, from));
-      if (words === undefined) continue;
+      const described = checked(() => describe(post, from));
+      if (described === undefined) continue;
+      const { title, body, navigate = linkTo(post.address, this.#plain.navigate) } = described;
       const data = { address: post.address, ...(open?.has(post.hash) && { request: post.hash }) };
-      await this.#show(words.title, { tag: `${TAG} ${post.hash}`, body: words.body, silent: true, data });
+      await this.#show(title, navigate, { tag: `${TAG} ${post.hash}`, body, silent: true, data });
       shown += 1;
     }
     if (shown > 0) {
@@ -128,19 +133,27 @@ export class Tray {
     await (await scope.registration.pushManager?.getSubscription())?.unsubscribe();
   }
 
-  #show(title: string, options: NotificationOptions & { renotify?: boolean }): Promise<void> {
-    const { navigate } = this.#plain;
+  #show(title: string, navigate: string, options: NotificationOptions & { renotify?: boolean }): Promise<void> {
     // Safari opens `navigate` by itself, and refuses to replace its own notification by one without it.
     const details = { ...options, navigate, data: { navigate, ...(options.data as object) } };
     return inTurn((registration) => registration.showNotification(title, details));
   }
 }
 
+const isOwnPage = (url: string): boolean => url.startsWith(`${new URL(scope.registration.scope).origin}/`);
+
+/** The address is in the fragment, so that it reaches no server's log, and an open page is not loaded again. An app's own fragment stays. */
+const linkTo = (conversation: Address, page: string): string =>
+  page.includes("#") ? page : `${page}#conversation=${encodeURIComponent(conversation)}`;
+
 /** A member chooses a post's content. One that the app's function cannot word must not hide all later posts. */
-function wordsFor(describe: () => ReturnType<DescribePost>): ReturnType<DescribePost> | undefined {
+function checked(describe: () => PostDescription): (PostDescription & { navigate: string | undefined }) | undefined {
   try {
-    const { title, body } = describe();
-    return { title, body: body.slice(0, BODY_LENGTH_MAX) };
+    const { title, body, navigate: given } = describe();
+    const navigate = given === undefined ? given : new URL(given, scope.registration.scope).href;
+    if (navigate !== undefined && !isOwnPage(navigate))
+      throw new TypeError("a notification's `navigate` is not in the service worker's origin");
+    return { title, body: body.slice(0, BODY_LENGTH_MAX), navigate };
   } catch (thrown) {
     reportError(thrown);
     return undefined;
@@ -156,11 +169,9 @@ function plainOf({ notification, data }: PushMessageEvent): Plain {
     // Expected: a SyntaxError, because a push from the browser's developer tools has any text.
   }
   const { title, navigate } = declared ?? {};
-  const home = scope.registration.scope;
-  // The deployment writes the payload. It must not put a link to another site under a friend's words.
-  const isOwnPage = typeof navigate === "string" && navigate.startsWith(`${new URL(home).origin}/`);
   return {
     title: typeof title === "string" ? title : "New message",
-    navigate: isOwnPage ? navigate : home,
+    // The deployment writes the payload. It must not put a link to another site under a friend's words.
+    navigate: typeof navigate === "string" && isOwnPage(navigate) ? navigate : scope.registration.scope,
   };
 }

@@ -4,7 +4,7 @@ import { useState } from "react";
 import { nameOf } from "./names.ts";
 import { Action, Time, useAction } from "./parts.tsx";
 
-const STATUS = { waiting: " · sending", sent: "", certified: "", failed: " · not certified" };
+const STATUS = { waiting: " · sending", sent: "", certified: "", failed: " · failed" };
 
 /** This device's chat with the agent. Its requests and your decisions are in the same conversation, but have cards of their own. */
 export function Messages({ address }: { address: Address }) {

@@ -12,10 +12,10 @@ declare const self: {
   addEventListener(type: "notificationclick", listener: (event: NotificationClickEvent) => void): void;
 };
 
-const describe: DescribePost = ({ content }, from) => ({
-  title: nameOf(from),
-  body: markHidden(readContent(content).text),
-});
+const describe: DescribePost = ({ content }, from) => {
+  const { text, approval } = readContent(content);
+  return { title: nameOf(from), body: markHidden(text), navigate: approval ? "/#approvals" : "/#messages" };
+};
 
 // The options are those of the provider in main.tsx. If that gets a `credential`, pass one here too.
 const options = { url: "/conclave" };
