@@ -184,6 +184,21 @@ describe("approvals over HTTP", { concurrency: true, timeout: 8 * SOON_MS }, () 
     assert.equal((await call("attic", "", requestOf("old"))).status, "withdrawn");
   });
 
+  test("forms that declare all the memory for bodies and send none of it stop no request", async (t) => {
+    const headers = {
+      authorization: `Bearer ${secretOf("dock")}`,
+      "content-type": "multipart/form-data; boundary=x",
+      "content-length": 5 << 20,
+    };
+    for (let count = 0; count < 6; count += 1) {
+      const upload = http.request(`${stage.url}/approvals`, { method: "POST", headers, signal: t.signal });
+      await new Promise((resolve) => upload.on("error", () => {}).write("-", resolve));
+      // A call without a body gives the upload time to reach the agent.
+      await call("dock", "");
+    }
+    assert.equal((await call("dock", "", requestOf("after"))).status, "open");
+  });
+
   test("256 calls wait at most, while the agent sleeps and while the app's handler hangs", async () => {
     await askOwn("hall", "never handled");
     await call("hall", "", requestOf("awaited"));

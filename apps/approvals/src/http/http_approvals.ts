@@ -24,6 +24,7 @@ import type { KeptApprovals } from "../receipt_store/kept_approvals.js";
 import type { OperatorCalls } from "../receipt_store/operator_calls.js";
 import type { Owner } from "../statements/rules/status.js";
 import { type ApprovalCallback, Callbacks } from "./callbacks.js";
+import { readCounted } from "./counted_body.js";
 import type { ListingCheck } from "./listing_check.js";
 import { LongPolls } from "./long_polls.js";
 import { parseAsking, parseEntry, type ReadBody, parseForm, parseWithdrawal } from "./rules/body.js";
@@ -122,7 +123,11 @@ export class HttpApprovals {
   }
 
   #withBody<T>(label: BodyLabel, body: Body, work: (read: ReadBody) => Promise<T>): Promise<T> {
-    return this.#bytes.run(label.bytesMax, async () => work(await readAll(label, body)));
+    return this.#bytes.run(0, async (reserve) => {
+      // A body grows only while its rest would fit too. So of several large ones, one always finishes.
+      const onPiece = (bytes: number, totalBytes: number) => reserve(bytes, Math.max(label.bytesMax - totalBytes, 0));
+      return work(await readCounted(body, onPiece, (counted) => readAll(label, counted)));
+    });
   }
 
   /** Returns the request's key. */

@@ -12,17 +12,22 @@ export class Bulkhead {
   }
 
   /**
-   * Reserves `amount` until `work` ends.
+   * Reserves `amount` until `work` ends. `work` can reserve `more`, if that leaves `spare`.
    *
-   * @throws `resource-exhausted` without calling `work`.
+   * @throws `resource-exhausted` without calling `work`. So does `reserve`, without reserving anything.
    */
-  async run<T>(amount: number, work: () => Promise<T>): Promise<T> {
-    if (amount > this.#left) throw new ConclaveError("resource-exhausted", this.#refusal, { retryable: true });
-    this.#left -= amount;
+  async run<T>(amount: number, work: (reserve: (more: number, spare: number) => void) => Promise<T>): Promise<T> {
+    let held = 0;
+    const reserve = (more: number, spare: number): void => {
+      if (more + spare > this.#left) throw new ConclaveError("resource-exhausted", this.#refusal, { retryable: true });
+      this.#left -= more;
+      held += more;
+    };
+    reserve(amount, 0);
     try {
-      return await work();
+      return await work(reserve);
     } finally {
-      this.#left += amount;
+      this.#left += held;
     }
   }
 }
