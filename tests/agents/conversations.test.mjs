@@ -96,6 +96,41 @@ test("a post has one row from its send to its certificate, and is read once for 
   await list.when("the end of the invitation", ([{ isInvitation }]) => !isInvitation);
 });
 
+test("a row has the time at which the backend got its post, whatever its date, and whenever it is read or certified", async () => {
+  const store = path.join(folder.path, "ida.db");
+  const ben = await open("ben");
+  const ida = await open("ida", { store });
+  const backdated = (text) => withContext(text, { at: Date.now() - 3 * 86_400_000, after: null });
+  /** Returns the clock's times before and after. The deployment runs on the same clock. */
+  const during = async (work) => [Date.now(), await work().then(Date.now)];
+  const first = await during(() => ben.send(ida.address, backdated("one")));
+  await ida.close();
+  // "three" leaves only as a notice now, and is proposed when Ida is back.
+  const later = await during(async () => {
+    for (const text of ["two", "three"]) await ben.send(ida.address, backdated(text), { until: "stored" });
+    await until("the notices", () => ben.state.posts.filter(({ stage }) => stage !== "recorded").length === 2);
+    await ben.settled({ quietMs: 0 });
+  });
+
+  // No view is open while the posts arrive.
+  const back = await open("ida", { store });
+  await until("the certificates", async () => (await back.history(ben.address)).total === 3);
+  await back.close();
+  const again = await open("ida", { store });
+  const { rows } = await watched(conversation(again, ben.address)).shows(
+    "one certified",
+    "two certified",
+    "three certified",
+  );
+  for (const [index, [start, end]] of [first, later, later].entries()) {
+    const { receivedAt, at } = rows[index];
+    assert.ok(at < start && start <= receivedAt && receivedAt <= end, `${index}: ${[start, receivedAt, end]}`);
+  }
+
+  await again.forget(ben.address);
+  assert.deepEqual(await again.arrivals(ben.address, [rows[0].hash]), [0]);
+});
+
 test("a notice that was read stays read when it is certified", async () => {
   const carol = await open("carol");
   const dave = await open("dave");

@@ -60,7 +60,7 @@ describe("a post in the demo", () => {
     );
   });
 
-  test("shows its author's time in the reader's time zone, with the day unless it is today", async () => {
+  test("shows when the backend got it, and another date only as its author's, in the reader's time zone", async () => {
     const context = await suite.browser.newContext({ locale: "en-GB", timezoneId: "Asia/Tokyo" });
     const bob = await AgentWindow.open(context, suite.deployment.url, "reader");
     const ann = await program("ann");
@@ -76,8 +76,8 @@ describe("a post in the demo", () => {
     const { at } = own.content.at(-1).value;
     assert.equal(await times.nth(0).getAttribute("datetime"), new Date(at).toISOString());
     // Versions of Chromium differ in the hour's leading zero.
-    assert.match(await times.nth(1).textContent(), /^5 Mar 2025, 0?5:06$/);
-    assert.equal(await times.nth(2).isVisible(), false);
+    assert.match(await times.nth(1).textContent(), /\d:\d\d \(author’s date: 5 Mar 2025, 0?5:06\)$/);
+    for (const index of [1, 2]) assert.ok(Date.parse(await times.nth(index).getAttribute("datetime")) > at - 300_000);
     // The page's clock is set, because a real midnight could come between the post and the look.
     await bob.page.clock.setFixedTime(at);
     await bob.page.reload();

@@ -54,7 +54,8 @@ export class ConversationList {
     return ({ last, unread }, isShown) => {
       const text = last && `${labelOf(nameOf(last.author), this.#own)}: ${last.text || "a file"}`;
       setText(preview, text?.slice(0, PREVIEW_LENGTH_MAX) ?? "No posts yet");
-      setTime(time, last?.at);
+      // A line has room for one time.
+      setTime(time, last && { ...last, at: last.receivedAt ?? last.at });
       setAttribute(button, "aria-current", isShown && "true");
       badge.hidden = unread === 0;
       badge.replaceChildren(String(unread), element("span", { class: "visually-hidden" }, " unread"));

@@ -31,7 +31,7 @@ export class Receipt {
   }
 
   update(row: Row): void {
-    setTime(this.#time, row.at);
+    setTime(this.#time, row);
     setText(this.#outcome, outcomeOf(row));
     if (row.entry !== undefined) return;
     this.#signed.update(row.progress?.signedBy ?? []);

@@ -296,6 +296,7 @@ export const OPERATIONS = {
     engine.emit({ kind: "acknowledgment", id });
   },
   forget: (engine, agent) => engine.forget(agent),
+  arrivals: (_engine, _address, hashes) => hashes.map(() => 0),
   readValue: ({ database }, key) => readValue(database, key),
   listValues: ({ database }, ...page) => listValues(database, ...page),
   async writeValue(engine, key, json, expected, others, isExempt) {

@@ -11,7 +11,7 @@ import { OPERATIONS } from "./engine.mjs";
 /** These wait for the disk. */
 const WRITES = new Set(["writeValue", "send", "sendOnce", "acknowledge", "choose", "forget"]);
 /** These touch neither the store nor the network, so their order does not matter. */
-const PURE = new Set(["registryKey", "isSigned", "signStatement"]);
+const PURE = new Set(["arrivals", "registryKey", "isSigned", "signStatement"]);
 
 export class Process {
   /** `running`, `closed` or `crashed`. */

@@ -204,7 +204,8 @@ impl Driver {
         let new_posts = self.progress.see_transitions(&step.transitions);
         if !step.transitions.is_empty() {
             let stored = step.transitions.len() as u32;
-            self.store.apply(step.transitions).await?;
+            let arrivals = self.arrival_rows(&step.arrivals);
+            self.store.apply(step.transitions, arrivals).await?;
             self.observer.stored(stored);
         }
         for post in &new_posts {

@@ -9,6 +9,7 @@
 //! Start at [`driver`]. Only the driver uses the engine, one message at a time, so no locks are needed.
 
 mod addresses;
+mod arrivals;
 mod deliveries;
 mod deployment_check;
 mod driver;

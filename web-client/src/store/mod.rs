@@ -115,30 +115,42 @@ impl HostStore {
         read_page(&self.connection, Table::CertifiedRecords.name(), key).await
     }
 
-    /// Commits a batch: every transition in order, or nothing. Durable when it returns.
-    pub(crate) async fn apply(&self, transitions: Vec<Transition>) -> Result<Vec<Outcome>, StoreFailure> {
-        self.commit(transitions, Flush::WhenDue).await
+    /// Commits a batch: every transition in order and the local values, or nothing. Durable when it returns.
+    pub(crate) async fn apply(
+        &self,
+        transitions: Vec<Transition>,
+        locals: Vec<(Key, Vec<u8>)>,
+    ) -> Result<Vec<Outcome>, StoreFailure> {
+        self.commit(transitions, locals, Flush::WhenDue).await
     }
 
     /// Flushes the journal to the tables, so that a closed store can be read table by table.
     pub(crate) async fn flush(&self) -> Result<(), StoreFailure> {
         if self.live.borrow().needs_last_flush() {
-            self.commit(Vec::new(), Flush::Now).await?;
+            self.commit(Vec::new(), Vec::new(), Flush::Now).await?;
         }
         Ok(())
     }
 
-    async fn commit(&self, transitions: Vec<Transition>, flush: Flush) -> Result<Vec<Outcome>, StoreFailure> {
+    async fn commit(
+        &self,
+        transitions: Vec<Transition>,
+        locals: Vec<(Key, Vec<u8>)>,
+        flush: Flush,
+    ) -> Result<Vec<Outcome>, StoreFailure> {
         let reads = self.live.borrow().lookups(&transitions);
         let lookups = reads.iter().map(lookup).collect();
         // The tables to write are not known before the decision, so include them all.
-        let tables = Table::ALL.map(Table::name);
+        let tables = store_names();
         let live = Rc::clone(&self.live);
         let decide = move |answers| {
             let decided = live.borrow().decide(&transitions, &found(&reads, answers), flush);
             let (commit, writes) =
                 decided.map_err(|(index, refusal)| StoreFailure::Refused { index, refusal })?;
-            Ok((commit, writes.into_iter().map(change).collect()))
+            let locals = locals
+                .into_iter()
+                .map(|(key, bytes)| Change::Put(LOCAL, key, bytes));
+            Ok((commit, writes.into_iter().map(change).chain(locals).collect()))
         };
         let commit = self
             .connection

@@ -61,14 +61,16 @@ impl Store for HostStore {
     }
 
     async fn commit(&self, transitions: Vec<Transition>) -> Result<Vec<Outcome>, CommitError> {
-        self.apply(transitions).await.map_err(|failure| match failure {
-            StoreFailure::Refused { index, refusal } => CommitError::Refused { index, refusal },
-            StoreFailure::Fault {
-                code: Code::QuotaExceeded,
-                ..
-            } => CommitError::Failed,
-            fault => panic!("the store failed by itself: {fault}"),
-        })
+        self.apply(transitions, Vec::new())
+            .await
+            .map_err(|failure| match failure {
+                StoreFailure::Refused { index, refusal } => CommitError::Refused { index, refusal },
+                StoreFailure::Fault {
+                    code: Code::QuotaExceeded,
+                    ..
+                } => CommitError::Failed,
+                fault => panic!("the store failed by itself: {fault}"),
+            })
     }
 
     async fn read(&self, reads: Vec<Read>) -> Snapshot {

@@ -154,6 +154,7 @@ impl Feeds {
             position: js.sequence_id(),
             router_instance_id: js.instance().parse().ok()?,
             stored_ms: js.stored_ms() as u64,
+            router_ms: js.server_ns() / 1_000_000,
         })
     }
 

@@ -372,6 +372,15 @@ export class Endpoint extends EndpointBase {
   }
 
   /**
+   * Says when the backend got the posts with these hashes, in milliseconds since the epoch; 0 where this store does not know.
+   *
+   * @internal
+   */
+  arrivals(address: Address, hashes: string[]): Promise<number[]> {
+    return this.#client.call("arrivals", [address, hashes]);
+  }
+
+  /**
    * Says how far the direct conversation with an agent is read, after the events of all that was read. A Durable Object loads it.
    *
    * @throws `corrupt` if the conversation is damaged.

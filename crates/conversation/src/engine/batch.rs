@@ -44,6 +44,7 @@ impl Batch {
             self.step.transitions.push(transition);
         }
         self.step.effects.extend(step.effects);
+        self.step.arrivals.extend(step.arrivals);
     }
 
     /// Makes the next [`end`](Self::end) defer nothing. Call it when [`TimerId::Commit`] fires, when the host reads the

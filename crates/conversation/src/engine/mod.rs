@@ -83,11 +83,11 @@ pub use batch::Batch;
 pub use contacts::{ContactView, PendingInvitation, PushReceiver, PushTopic, Standing};
 pub use history::SignedHeads;
 pub use io::{
-    Accept, AcknowledgeError, AttemptId, CacheEvent, CacheInput, Choice, Context, ConversationStatus,
-    Corruption, Delivered, DeliveredMessage, Delivery, Effect, Fatal, Feed, Ignored, Input, Local, OpenError,
-    Policy, ReadId, RecoveryPhase, RecoveryReason, RecoveryState, RequestId, RouterFault, RouterKind,
-    SendError, SendKey, SendMode, SendOutcome, SendRequest, SentPost, ShellState, Stage, Stall, Step,
-    TimerId, Transmit, Unread, WaitingFor, limits, timing,
+    Accept, AcknowledgeError, Arrival, AttemptId, CacheEvent, CacheInput, Choice, Context,
+    ConversationStatus, Corruption, Delivered, DeliveredMessage, Delivery, Effect, Fatal, Feed, Ignored,
+    Input, Local, OpenError, Policy, ReadId, RecoveryPhase, RecoveryReason, RecoveryState, RequestId,
+    RouterFault, RouterKind, SendError, SendKey, SendMode, SendOutcome, SendRequest, SentPost, ShellState,
+    Stage, Stall, Step, TimerId, Transmit, Unread, WaitingFor, limits, timing,
 };
 pub use lazy::ScrubCursor;
 pub use notices::OpenPost;

@@ -41,6 +41,7 @@ impl Unread for Waiting<'_> {
             data: next.data.to_vec(),
             position: next.position,
             stored_ms: next.at_us / MS,
+            router_ms: next.at_us / MS,
             router_instance_id: reader.instance,
         })
     }

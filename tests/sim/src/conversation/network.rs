@@ -345,6 +345,7 @@ impl World {
             position: next.position,
             router_instance_id: current,
             stored_ms: self.members[member].clock(next.at_us),
+            router_ms: self.members[member].clock(next.at_us),
         };
         self.members[member].active_us = self.now_us;
         self.hide_notices_from_liar(member, &mut delivered);

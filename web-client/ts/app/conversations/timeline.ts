@@ -6,7 +6,7 @@ import type { PostEvent } from "../../rules/events.js";
 import type { Address } from "../../rules/types.js";
 import { PageCache } from "./page_cache.js";
 import { endingOf, type Member } from "./rules/membership.js";
-import { inOrder, rowsOf } from "./rules/rows.js";
+import { inOrder, rowsOf, type ShownPost } from "./rules/rows.js";
 import type { Row } from "./rules/types.js";
 import { readable, unreadOf } from "./rules/unread.js";
 import type { Move } from "./rules/window.js";
@@ -34,6 +34,8 @@ export class Timeline {
   readonly #services: Services;
   readonly #address: Address;
   readonly #pages: PageCache;
+  /** The answers of `Endpoint.arrivals` for the posts of the last read. A time is stored with its post, so none changes later. */
+  #arrivals: ReadonlyMap<string, number> = new Map();
 
   constructor(services: Services, address: Address, pageSize: number) {
     this.#services = services;
@@ -54,12 +56,13 @@ export class Timeline {
     // A device may be accepted during this read. Its rows and their unread count must appear in the same snapshot.
     const posts = readable(inOrder(entries, hasNewer ? [] : pending), members);
     const checks = await people.check(address, posts);
+    const arrivals = await this.#arrivalsOf(posts);
     // `Endpoint.forget` deletes deliveries without an event for each.
     const deliveries = total === 0 ? [] : readable(marks.deliveries, members);
     const unread = unreadOf({ ...marks, deliveries }, pending, members, endpoint);
     const ending = endingOf(members, endpoint.address, total)?.message;
     return {
-      rows: rowsOf(posts, { viewer: endpoint, members, ending, checks, unread }),
+      rows: rowsOf(posts, { viewer: endpoint, members, ending, checks, unread, arrivals }),
       hasOlder: window.start > 0,
       hasNewer,
       total,
@@ -69,5 +72,15 @@ export class Timeline {
       unread: unread.size,
       deliveries,
     };
+  }
+
+  async #arrivalsOf(posts: readonly ShownPost[]): Promise<ReadonlyMap<string, number>> {
+    const { endpoint } = this.#services;
+    const hashes = posts.flatMap(({ author, hash }) => (author === endpoint.address ? [] : hash));
+    const missing = hashes.filter((hash) => !this.#arrivals.has(hash));
+    const times = missing.length > 0 ? await endpoint.arrivals(this.#address, missing) : [];
+    const read = new Map(missing.map((hash, index) => [hash, times[index]]));
+    this.#arrivals = new Map(hashes.map((hash) => [hash, read.get(hash) ?? this.#arrivals.get(hash) ?? 0]));
+    return this.#arrivals;
   }
 }

@@ -14,7 +14,14 @@ function rows(entries, pending = [], more = {}) {
     { agent: OWN, user: "user:ann", device: "ok" },
     { agent: "agent:phone", user: "user:ann", device: "ok" },
   ];
-  const facts = { viewer: { address: OWN, user: "user:ann" }, members, checks: new Map(), unread: new Set(), ...more };
+  const facts = {
+    viewer: { address: OWN, user: "user:ann" },
+    members,
+    checks: new Map(),
+    unread: new Set(),
+    arrivals: new Map(),
+    ...more,
+  };
   return rowsOf(inOrder(entries, pending), facts);
 }
 

@@ -24,6 +24,7 @@ const REASON = "the endpoint is open for reading only";
 
 /** Every other operation is refused, also one that is added later. Those that ask the Registry fail as they do offline. */
 const READS: readonly Operation[] = [
+  "arrivals",
   "clockOffset",
   "contacts",
   "conversations",

@@ -20,6 +20,7 @@ import { OWNER_ENDED, type RawDelivery, type Watcher } from "./messages.js";
 import { BEGIN } from "./live_state.js";
 import type { Connection } from "../transport/connection.js";
 import { abortable, linkedController, whenAborted } from "../../rules/util/abort.js";
+import { deleteArrivals, readArrivals } from "./arrivals.js";
 import { CoreTransport } from "./core_transport.js";
 import { createUpload } from "./create_upload.js";
 import { askForUserId, listAgents } from "./directory.js";
@@ -159,6 +160,7 @@ export const OPERATIONS = {
     },
   ),
   history: operation([String, String], ({ handle }, address, queryJson) => handle.history(address, queryJson)),
+  arrivals: operation([String, strings], ({ handle }, ...posts) => readArrivals(handle.database(), ...posts)),
   signHead: operation([String, Number, Number], ({ handle }, conversationId, memberMask, sinceMs) =>
     handle.sign_head(conversationId, memberMask, sinceMs),
   ),
@@ -176,6 +178,7 @@ export const OPERATIONS = {
   }),
   forget: operation([String], async ({ handle, events }, address) => {
     await handle.forget(address);
+    await deleteArrivals(handle.database(), address);
     events.changed({ kind: "contacts" });
   }),
   conversations: operation([], ({ handle }) => handle.conversations()),

@@ -27,7 +27,7 @@ export type RawValue = readonly [key: string, json: string];
 
 const at = (key: string): Lookup => rowAt(TABLE, [SCOPE, key]);
 const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
-const textOf = (row: Row | undefined): string => new TextDecoder().decode(row?.[1] as Uint8Array | undefined);
+export const textOf = (row: Row | undefined): string => new TextDecoder().decode(row?.[1] as Uint8Array | undefined);
 const sizeOf = (key: string, json: string): number => (json ? bytesOf(key + json).length : 0);
 const changeOf = ([key, json]: RawValue): Change => [TABLE, [SCOPE, key], json ? bytesOf(json) : undefined];
 

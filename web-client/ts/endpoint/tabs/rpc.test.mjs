@@ -99,9 +99,10 @@ describe("messages between tabs", () => {
       { protocol: PROTOCOL, values: VALUE_MIGRATIONS.length, operations: Object.keys(OPERATIONS).sort() },
       {
         // Raise `PROTOCOL` with any change below.
-        protocol: 6,
+        protocol: 7,
         values: 5,
-        operations: `acknowledge admitAddress agents checkRegistryKey choose choosePush clearStatistics clockOffset
+        operations:
+          `acknowledge admitAddress agents arrivals checkRegistryKey choose choosePush clearStatistics clockOffset
           contacts conversations createUpload drain findSent forget history invitations isRegistered isSigned
           listValues markDue name next nudge peek preview principal pushRound pushServerKey pushTarget
           readState readValue refreshHeads registryKey reportedOpen retire safetyNumber scrub send

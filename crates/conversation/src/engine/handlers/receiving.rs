@@ -9,12 +9,12 @@ use crate::binding::{
 use crate::engine::Engine;
 use crate::engine::contacts::full_member;
 use crate::engine::feeds::Opened;
-use crate::engine::io::{Delivered, Effect, Feed, Ignored, RouterKind, StepBuilder};
+use crate::engine::io::{Arrival, Delivered, Effect, Feed, Ignored, RouterKind, StepBuilder};
 use crate::engine::protocol::{Conversation, proves_other_use};
 use crate::engine::run::Touched;
 use crate::engine::topics::Watched;
 use crate::outer_message::OuterMessage;
-use crate::values::{ConversationId, DirectPacket, Plaintext};
+use crate::values::{ConversationId, DirectPacket, Plaintext, PostIntent};
 
 impl Engine {
     pub(crate) fn deliver(&mut self, delivered: Delivered, builder: &mut StepBuilder<'_>) {
@@ -250,15 +250,44 @@ impl Engine {
             return Err(Ignored::KnownMessage);
         }
         self.feeds.on_opened(delivered.reading, opened);
+        let arrival = self.arrival_of(id, &outer, delivered.router_ms);
         if let Plaintext::Notice(post) = outer.plaintext {
-            return self.take_notice(&id, outer.sender, post, builder);
+            self.take_notice(&id, outer.sender, post, builder)?;
+            builder.step.arrivals.extend(arrival);
+            return Ok(());
         }
         self.take_verified(id, outer, delivered.router_instance_id, builder)?;
+        // A proposal that was not locked is not stored, and must not date a later one.
+        if let Some(arrival) = arrival
+            && let Some(locked) = self.conversations.get(&id).and_then(Conversation::locked_intent)
+            && locked.hash() == arrival.hash
+        {
+            builder.step.arrivals.push(arrival);
+        }
         // A new proposal has a notice or a nudge. That may come in the next batch, too late for our signature.
         if let Hint::Proposal(_) = message.hint() {
             self.on_woken(id, delivered, builder);
         }
         Ok(())
+    }
+
+    /// The arrival of the post in a notice or a proposal, unless the post is stored already or the sender is not its author.
+    fn arrival_of(&self, id: ConversationId, outer: &OuterMessage, router_ms: u64) -> Option<Arrival> {
+        let post: &PostIntent = match &outer.plaintext {
+            Plaintext::Notice(post) => post,
+            Plaintext::Packet(DirectPacket::ActionProposal(proposal)) => proposal.action.post_intent(),
+            _ => return None,
+        };
+        let is_stored = self.conversations.get(&id).is_some_and(|conversation| {
+            conversation.locked_intent() == Some(post)
+                || self.notices.posts(conversation).any(|open| open.intent == post)
+        });
+        let is_authors = post.author_agent_id == outer.sender && outer.sender != self.shared.local_id();
+        (is_authors && !is_stored).then(|| Arrival {
+            conversation_id: id,
+            hash: post.hash(),
+            router_ms,
+        })
     }
 
     /// Verifies and opens a message. Stops the engine if the message proves that another endpoint has our key.

@@ -29,6 +29,21 @@ pub struct Step {
     pub ignored: Vec<Ignored>,
     /// Whether the step applied a missed record, and later ones wait unread. Its commit can then wait for theirs.
     pub is_behind: bool,
+    /// The posts of other members that `transitions` store for the first time, if they came from their own authors.
+    pub arrivals: Vec<Arrival>,
+}
+
+/// When the Router stored the notice or the proposal with which a post's author first showed it to this member.
+///
+/// A post that another member has passed on has none, because that member would choose the time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Arrival {
+    /// The conversation.
+    pub conversation_id: ConversationId,
+    /// The post. Its id would not do, because an author can announce one content and propose another.
+    pub hash: PostIntentHash,
+    /// In milliseconds since the epoch, by the Router's clock.
+    pub router_ms: u64,
 }
 
 /// The mode in which an envelope is sent to the Router.

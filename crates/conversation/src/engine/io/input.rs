@@ -31,6 +31,8 @@ pub struct Delivered {
     pub router_instance_id: RouterInstanceId,
     /// When the Router stored the envelope, converted to the context's clock. It only decides about nudges.
     pub stored_ms: u64,
+    /// The same moment by the Router's own clock. It is only passed on, in an [`Arrival`](super::Arrival).
+    pub router_ms: u64,
 }
 
 /// The shell's id for a send, repeated in the send's effects. Unique for the engine's lifetime.

@@ -16,8 +16,8 @@ mod unread;
 
 pub use cache::{CacheEvent, CacheInput, ShellState};
 pub use effect::{
-    ConversationStatus, DeliveredMessage, Delivery, Effect, RecoveryPhase, RecoveryReason, RecoveryState,
-    SendMode, SentPost, Stage, Stall, Step, Transmit, WaitingFor,
+    Arrival, ConversationStatus, DeliveredMessage, Delivery, Effect, RecoveryPhase, RecoveryReason,
+    RecoveryState, SendMode, SentPost, Stage, Stall, Step, Transmit, WaitingFor,
 };
 pub use error::{AcknowledgeError, Corruption, Fatal, OpenError, RouterFault, SendError};
 pub use ignored::Ignored;

@@ -203,6 +203,7 @@ impl World {
             position: ordered.position,
             router_instance_id: ordered.instance,
             stored_ms: ordered.stored_ms,
+            router_ms: ordered.stored_ms,
         }
     }
 

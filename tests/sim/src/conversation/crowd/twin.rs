@@ -142,6 +142,7 @@ impl World {
                                 position: entry.position,
                                 router_instance_id,
                                 stored_ms: this.clock(entry.at_us),
+                                router_ms: this.clock(entry.at_us),
                             }))
                         }));
                     }

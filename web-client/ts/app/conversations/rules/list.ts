@@ -2,8 +2,8 @@
  * The list of conversations has the newest first, and must be sorted without reading every history. So each conversation has one stored
  * `Latest`. These rules compute it, and choose the post that the list shows. Does no I/O.
  *
- * A conversation is placed at the time that the author gave its newest post, but not later than the moment when the list first had that
- * post. So no author can stay on top, and marking a post as read moves nothing.
+ * A conversation is placed at the time when the backend got its newest post. If that is not known, the author's date counts, but not later
+ * than the moment when the list first had that post. So no author can stay on top, and marking a post as read moves nothing.
  */
 import type { ConversationSnapshot, Row } from "./types.js";
 
@@ -14,8 +14,9 @@ import type { ConversationSnapshot, Row } from "./types.js";
 export function lastOf(rows: readonly Row[], now: number): Row | undefined {
   const spoken = rows.filter(({ kind }) => kind !== "signal");
   const certified = spoken.findLast(({ status }) => status === "certified");
-  const since = certified?.at;
-  const isLater = ({ at = -Infinity }: Row): boolean => since === undefined || (at >= since && at <= now);
+  const since = certified?.receivedAt ?? certified?.at;
+  const isLater = ({ receivedAt, at = -Infinity }: Row): boolean =>
+    since === undefined || (receivedAt === undefined ? at >= since && at <= now : receivedAt >= since);
   return spoken.findLast((row) => row === certified || isLater(row));
 }
 
@@ -39,13 +40,13 @@ export interface Latest {
 /** The position after a read has found `last`. Its time never goes back. */
 export function latestAfter(
   before: Latest | undefined,
-  last: Pick<Row, "hash" | "at"> | undefined,
+  last: Pick<Row, "hash" | "at" | "receivedAt"> | undefined,
   posts: number,
   now: number,
 ): Latest {
   const { hash = null, time = 0 } = before ?? {};
   if (last === undefined || last.hash === hash) return { posts, hash, time };
-  return { posts, hash: last.hash, time: Math.max(time, Math.min(last.at ?? now, now)) };
+  return { posts, hash: last.hash, time: Math.max(time, Math.min(last.receivedAt ?? last.at ?? now, now)) };
 }
 
 /** A conversation without a post comes first while it is an invitation, and last otherwise. */

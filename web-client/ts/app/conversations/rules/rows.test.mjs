@@ -26,8 +26,8 @@ function rows(entries, pending = [], more = {}) {
     { agent: OWN, user: "user:ann", device: "ok" },
     { agent: "agent:phone", user: "user:ann", device: "ok" },
   ];
-  const facts = { viewer: { address: OWN, user: "user:ann" }, members, checks: new Map(), unread: new Set(), ...more };
-  return rowsOf(inOrder(entries, pending), facts);
+  const facts = { viewer: { address: OWN, user: "user:ann" }, members, checks: new Map(), unread: new Set() };
+  return rowsOf(inOrder(entries, pending), { ...facts, arrivals: new Map(), ...more });
 }
 
 const lines = (all) => all.map(({ text, status }) => `${text} ${status}`);
@@ -172,6 +172,16 @@ test("a line shows the newest post, and neither a signal nor an announced post t
   assert.ok(hasOnlySignals({ rows: rows(history(hello("a"))), hasOlder: false }));
   assert.ok(!hasOnlySignals({ rows: rows(history(hello("a"))), hasOlder: true }));
   assert.ok(!hasOnlySignals({ rows: rows(entries), hasOlder: false }));
+});
+
+test("the list goes by the backend's time of a post, whatever date its author gives", () => {
+  const arrivals = new Map([
+    [hashOf("postdated"), 50],
+    [hashOf("backdated"), 60],
+  ]);
+  const shown = rows(history(dated("postdated", 9_000)), [dated("backdated", 1, { stage: "sent" })], { arrivals });
+  assert.equal(lastOf(shown, 100).text, "backdated");
+  assert.equal(latestAfter(undefined, shown[1], 1, 100).time, 60);
 });
 
 test("a window follows the end of the history, except after a jump, and stays inside the history", () => {

@@ -25,6 +25,8 @@ export interface RowFacts {
   readonly checks: ReadonlyMap<ShownPost, DeviceCheck>;
   /** The hashes of the unread posts. */
   readonly unread: ReadonlySet<string>;
+  /** When the backend got each post, by its hash. 0 stands for an unknown time. */
+  readonly arrivals: ReadonlyMap<string, number>;
 }
 
 type Words = Pick<Row, "kind" | "at" | "replyTo" | "text" | "parts" | "files">;
@@ -71,7 +73,7 @@ function progressOf(post: ShownPost, author: Member, ending: string | undefined)
   return { ...rest, status: post.stage === "recorded" ? "waiting" : "sent", progress: post } as const;
 }
 
-function rowOf(post: ShownPost, key: string, { viewer, members, ending, checks, unread }: RowFacts): Row {
+function rowOf(post: ShownPost, key: string, { viewer, members, ending, checks, unread, arrivals }: RowFacts): Row {
   const { author, content, hash, postId } = post;
   const member = members.find(({ agent }) => agent === author) ?? { agent: author, user: undefined, device: "ok" };
   const check = checks.get(post);
@@ -81,6 +83,7 @@ function rowOf(post: ShownPost, key: string, { viewer, members, ending, checks, 
     author,
     mine: isOwn(member, viewer),
     ...wordsOf(content),
+    receivedAt: arrivals.get(hash) || undefined,
     content,
     ...progressOf(post, member, ending),
     isUnread: unread.has(hash),

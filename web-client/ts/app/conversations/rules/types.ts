@@ -30,7 +30,13 @@ export interface Row {
   readonly author: AgentAddress;
   /** Whether this agent or another device of its user wrote it. */
   readonly mine: boolean;
-  /** When it was written, in milliseconds since the epoch. It is only the author's word. A post without a context has no time. */
+  /**
+   * When the backend got the post from its author, in milliseconds since the epoch by the backend's clock. Show this time: no member
+   * can set it back. It is `undefined` for this agent's own posts, in an `AgentObject`, and for a post that this device has only as a
+   * certified record, for example after it was away from a group of four or more. It is not signed, and no export has it.
+   */
+  readonly receivedAt: number | undefined;
+  /** The date that the author gave the post, in the same unit. It can be false, so say whose word it is. A post without a context has none. */
   readonly at: number | undefined;
   /** The `hash` of the post that this one answers, by its author's word. A report quotes that post, so show it too. */
   readonly replyTo: string | undefined;

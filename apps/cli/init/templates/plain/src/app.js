@@ -72,10 +72,11 @@ function chat(endpoint) {
 
 /** Until a post is certified, a dishonest author can still change it. Show it, but never act on it. */
 function show(rows) {
-  const items = rows.map(({ text, parts, kind, files, replyTo, mine, at, status }, index) => {
+  const items = rows.map(({ text, parts, kind, files, replyTo, mine, receivedAt, at, status }, index) => {
     const item = document.createElement("li");
     const note = document.createElement("small");
-    const time = at && new Date(at).toLocaleString([], { dateStyle: "short", timeStyle: "short" });
+    // `receivedAt` is the server's time. `at` is whatever date the sender gave.
+    const time = receivedAt ? timeText(receivedAt) : at && `${timeText(at)}${mine ? "" : ", by the sender's word"}`;
     const state = status === "certified" ? status : `${status}, not final`;
     // An export shows a post's files, and the post that it answers. So the page must too.
     const attached = files.map((file) => `file ${markHidden(file.name)}`);
@@ -90,6 +91,8 @@ function show(rows) {
   const newest = rows.findLast(({ mine }) => !mine)?.text ?? "";
   if (element("newest").textContent !== newest) element("newest").textContent = newest;
 }
+
+const timeText = (time) => new Date(time).toLocaleString([], { dateStyle: "short", timeStyle: "short" });
 
 /** The input of a request has a `value`, which is shown as labelled fields. */
 const showPart = ({ text, value }) => (value === undefined ? `${text}\n` : valueElement(value));

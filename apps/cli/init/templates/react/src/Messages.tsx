@@ -46,7 +46,9 @@ export function Messages({ address }: { address: Address }) {
               <p>{[row.text, ...row.files.map((file) => `File: ${markHidden(file.name)}`)].join("\n").trim()}</p>
               <small>
                 {row.mine ? "you" : nameOf(row.from)}
-                {row.isRetired ? " · retired or suspended device" : STATUS[row.status]} <Time at={row.at} />
+                {row.isRetired ? " · retired or suspended device" : STATUS[row.status]}{" "}
+                <Time at={row.receivedAt ?? row.at} />
+                {!row.mine && row.receivedAt === undefined && row.at !== undefined && ", by the sender's word"}
               </small>
             </li>
           ))}
