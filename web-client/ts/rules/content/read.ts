@@ -151,8 +151,8 @@ export function readFiles(content: Content): FilePart[] {
  *
  * @example
  * ```ts
- * const { text, context } = readContent(message.content);
- * console.log(markHidden(text), context ? new Date(context.at) : "without a time");
+ * const { context } = readContent(message.content);
+ * console.log(contentText(message.content), context ? `dated ${new Date(context.at)} by its author` : "without a date");
  * ```
  */
 export function readContent(content: Content): ContentReading {

@@ -1,7 +1,7 @@
 // Runs for a push, also while no tab is open. It shows a request's question, and closes that notification when the request ends.
 
 import { handlePush } from "@conclave/approvals/service-worker";
-import { markHidden, readContent } from "@conclave/client";
+import { contentText, readContent } from "@conclave/client";
 import { handleNotificationClick, handleSubscriptionChange } from "@conclave/client/service-worker";
 import type { DescribePost, NotificationClickEvent, PushMessageEvent } from "@conclave/client/service-worker";
 import { nameOf } from "./names.ts";
@@ -14,7 +14,8 @@ declare const self: {
 
 const describe: DescribePost = ({ content }, from) => {
   const { text, approval } = readContent(content);
-  return { title: nameOf(from), body: markHidden(text), navigate: approval ? "/#approvals" : "/#messages" };
+  const body = contentText([{ type: "text", text }]);
+  return { title: nameOf(from), body, navigate: approval ? "/#approvals" : "/#messages" };
 };
 
 // The options are those of the provider in main.tsx. If that gets a `credential`, pass one here too.
