@@ -51,7 +51,7 @@ test("all members confirm the post that was just sent, and the Registry dates ev
   const signed = Buffer.concat([
     Buffer.from("conclave/registry/v1/timestamp\0"),
     crypto.hash("sha256", earlier, "buffer"),
-    Buffer.from(existedBefore),
+    Buffer.from(existedBefore + JSON.stringify(JSON.parse(last).states)),
   ]);
   assert.ok(crypto.verify(null, signed, { key, format: "jwk" }, Buffer.from(JSON.parse(last).signature, "base64url")));
 });

@@ -14,9 +14,12 @@ import {
   userOf,
   watchDevices,
 } from "../../target/client-package/dist/app.js";
+import { makeReceipt, signStatement } from "../../target/approvals-package/dist/statements/statements.js";
+import { checkFile } from "../../target/approvals-package/dist/verify.js";
 import { DELAYED } from "../support/deployment.mjs";
 import { Machine, texts } from "../support/machine.mjs";
 import { Relay } from "../support/relay.mjs";
+import { dated } from "../support/timestamps.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
@@ -340,4 +343,80 @@ test("two logins get a green export, whose first lines say that the same people 
   await ann.close();
   const { missing } = await laptop.export(ann.address, { confirm: true, within: 0 });
   assert.deepEqual(missing, [`ann@example.org (on ${ann.address}) did not confirm in time.`]);
+});
+
+test("no date from after a device's retirement makes its export green, and an earlier one keeps it green", async () => {
+  await using laptop = await device("uma@example.org", "laptop");
+  await using vic = await open("vic@example.org");
+  await laptop.send(vic.address, withContext("I buy your car", { at: laptop.now(), after: null }));
+  await until("the post", async () => (await texts(vic, laptop.address)).length === 1);
+  const honest = await (await vic.export(laptop.address, { confirm: true, within: SOON_MS })).text();
+  const key = await vic.registryKey();
+  const check = (text) => checkExport(new Blob([text]), { key });
+  await retireDevice(laptop);
+
+  // A thief can sign all lines but the last at any time.
+  const signed = honest.replace(/.*\n$/, "");
+  const { members } = await verify(honest, key);
+  const idsOf = (...endpoints) =>
+    endpoints.map(({ address }) => members.find(({ agent }) => agent === address).agentId);
+  const headers = { authorization: `Bearer ${await loginOf("vic@example.org")}` };
+  const naming = (...endpoints) => dated(machine.url, headers, signed, idsOf(...endpoints));
+  const retired = await naming(laptop, vic);
+  for (const [file, state] of [
+    [await naming(), "unstated"],
+    [await naming(vic), "unstated"],
+    [retired, "retired"],
+  ]) {
+    const { verdict, findings, result } = await check(file);
+    const weak = findings.filter(({ support }) => support !== "full").map(({ topic }) => topic);
+    assert.deepEqual([verdict, weak], ["partial", ["states"]]);
+    assert.equal(states(result.states)[laptop.address], state);
+  }
+  assert.equal((await check(signed)).result.problem, "cut");
+  const stripped = retired.replace(/"states":.*\}\},("time":"[^"]*"),"version":4/, "$1");
+  assert.equal((await check(stripped)).result.problem, "foreign-timestamp");
+  assert.equal((await check(honest)).verdict, "verified");
+
+  const report = await checkExport(await vic.export(laptop.address), { key });
+  assert.match(reportText(report), /The device of uma@example.org was retired on .*when its user signs out, but also/);
+  const { retiredAt } = await deviceOf(vic, laptop.address, NOW);
+  const { since } = report.result.states.find(({ agent }) => agent === laptop.address);
+  assert.equal(Date.parse(since), retiredAt - (retiredAt % 1_000));
+});
+
+test("a receipt that is dated after its approver's retirement says so, and is not green", async () => {
+  await using shop = await program("wims-shop");
+  await using laptop = await open("wim@example.org");
+  const at = new Date().toISOString();
+  const terms = {
+    key: "car",
+    to: [laptop.user],
+    need: 1,
+    text: "Sell the car?",
+    input: null,
+    editable: null,
+    files: [],
+  };
+  const expiresAt = "2100-01-01T00:00:00.000Z";
+  const request = await signStatement(shop, { kind: "request", at, ...terms, expiresAt, salt: "A".repeat(22) });
+  const answer = { at, request: request.hash, note: null };
+  const decision = await signStatement(laptop, { kind: "decision", ...answer, verdict: "approve", edit: null });
+  const outcome = await signStatement(shop, {
+    kind: "outcome",
+    ...answer,
+    outcome: "approved",
+    decisions: [decision.hash],
+  });
+  const statements = { request: request.statement, decisions: [decision.statement], outcome: outcome.statement };
+  const check = async () => checkFile(await makeReceipt(shop, statements), { key: await shop.registryKey() });
+  assert.equal((await check()).verdict, "verified");
+
+  await retireDevice(laptop);
+  const { verdict, approval, findings } = await check();
+  assert.deepEqual([verdict, approval.warnings], ["partial", ["inactive-signer"]]);
+  assert.match(
+    findings.find(({ topic }) => topic === "states").details[1],
+    /^The device of wim@example.org was retired on/,
+  );
 });

@@ -132,6 +132,14 @@ test("both refuse every change of a field that nobody signs", async () => {
   assert.deepEqual(await verdictsOn(changed.map(canonical)), ["invalid"]);
 });
 
+test("both agree on every change of the states that a Registry signs", async () => {
+  const { request, decisions, outcome, timestamp } = JSON.parse(vector("retired-signer.json"));
+  const changed = Array.from(changesOf(timestamp.states, edgesOf), (states) =>
+    registry.receipt({ request, decisions, outcome }, { states, time: timestamp.time }),
+  );
+  assert.deepEqual(await verdictsOn(changed), ["approved", "invalid"]);
+});
+
 test("both agree on every change of a payload that its author signs", async () => {
   const changed = (signer, { payload }) => Array.from(changesOf(payload, edgesOf), (other) => signed(signer, other));
   const request = ask({ editable: EDITABLE, files: [NAMED_QUOTE] });

@@ -58,7 +58,10 @@ export type Clients = {
   webPush: { register: Unary<Fields, unknown> };
   registry: {
     register: Unary<Fields, { result: Case<"agentCard", Uint8Array> | Case<"refusal", number> }>;
-    timestamp: Unary<{ sha256: Uint8Array }, { time: string; signature: Uint8Array; rotations: Uint8Array }>;
+    timestamp: Unary<
+      { sha256: Uint8Array; agentIds?: string[] },
+      { time: string; signature: Uint8Array; rotations: Uint8Array; states: string }
+    >;
     lookup: Unary<{ by: Case<"agentName", string> }, { agentCard: Uint8Array }>;
   };
   operator: { getStatus: Unary<Fields, { closedAllocationBoundary?: bigint; lastAllocatedSequenceId: bigint }> };

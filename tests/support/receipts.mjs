@@ -171,21 +171,26 @@ export class FakeRegistry {
     return { ...this.program(`u-${name}`, principalOf(user), id), by: `user:${user}` };
   }
 
-  /** The text of a receipt. The Registry dates any hash, so a forger gets a timestamp too. @param {object} statements */
-  receipt(statements, { isDated = true } = {}) {
+  /**
+   * The text of a receipt. The Registry dates any hash, so a forger gets a timestamp too.
+   * @param {object} statements
+   * @param {{ isDated?: boolean, time?: string, states?: object }} options
+   */
+  receipt(statements, { isDated = true, ...said } = {}) {
     const undated = { ...statements, registryKey: this.key.x, rotations: this.rotations };
-    return canonical({ ...undated, timestamp: isDated ? this.timestamp(canonical(undated)) : null });
+    return canonical({ ...undated, timestamp: isDated ? this.timestamp(canonical(undated), said) : null });
   }
 
   get rotations() {
     return base64url(this.#rotations);
   }
 
-  /** @param {string} text */
-  timestamp(text) {
-    const time = registryTime(60);
+  /** Without `states`, it has the form of release 0.4. @param {string} text @param {{ time?: string, states?: object }} said */
+  timestamp(text, { time = registryTime(60), states } = {}) {
+    const said = time + (states ? canonical(states) : "");
     return {
-      signature: base64url(this.#keys.sign(bytes("conclave/registry/v1/timestamp\0", sha256(text), time))),
+      signature: base64url(this.#keys.sign(bytes("conclave/registry/v1/timestamp\0", sha256(text), said))),
+      ...(states && { states }),
       time,
     };
   }

@@ -421,6 +421,32 @@ invalid(
 );
 invalid("timestamp", "changed-time", "The Registry's time was changed.", honest.replace("T10:00:00Z", "T09:30:00Z"));
 
+// The signers' states. Ann's laptop is stolen, and the thief chooses what he asks the Registry.
+const [shopId, annId, phoneId] = [shop, ann, phone].map((signer) => claimsOf(signer).agentId);
+const [ACTIVE, SUSPENDED, UNKNOWN] = ["active", "suspended", "unknown"].map((state) => ({ since: null, state }));
+const RETIRED = { since: "2026-11-03T09:30:00Z", state: "retired" };
+const stated = (states, time = "2026-12-31T00:00:00Z") =>
+  registry.receipt(end(one, "approved", [yes]), { states, time });
+const active = { [shopId]: ACTIVE, [annId]: ACTIVE };
+const INACTIVE = warns("inactive-signer");
+const UNCHECKED = warns("unchecked-signer");
+for (const [name, about, states, result] of [
+  ["active-signers", "Both signers are active.", active],
+  ["retired-bystander", "A device that has not signed is retired.", { ...active, [phoneId]: RETIRED }],
+  ["retired-signer", "Ann's device is retired, later than its own time.", { ...active, [annId]: RETIRED }, INACTIVE],
+  ["suspended-signer", "Ann is suspended.", { ...active, [annId]: SUSPENDED }, INACTIVE],
+  ["unknown-asker", "The Registry does not list the asker.", { ...active, [shopId]: UNKNOWN }, INACTIVE],
+  ["other-device-named", "Only Ann's other device has a state.", { [shopId]: ACTIVE, [phoneId]: ACTIVE }, UNCHECKED],
+  ["no-states", "A timestamp without states, from a day when the Registry signs them.", undefined, UNCHECKED],
+])
+  valid("approved", name, about, stated(states), result);
+valid("approved", "before-states", "The last second without states.", stated(undefined, "2026-12-30T23:59:59Z"));
+const retired = stated({ ...active, [annId]: RETIRED });
+invalid("timestamp", "removed-states", "The states were removed.", retired.replace(/"states":.*\}\},"time"/, '"time"'));
+invalid("timestamp", "changed-state", "A retirement was moved.", retired.replace("T09:30:00Z", "T09:40:00Z"));
+const timeless = stated({ [annId]: { ...RETIRED, since: null } });
+invalid("malformed", "retired-without-time", "A retirement has no time.", timeless);
+
 // A real deployment and real endpoints made this file, so it cannot be written again.
 cases.push({
   file: "real-deployment.json",

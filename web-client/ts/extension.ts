@@ -56,6 +56,7 @@ export {
 export { canonicalBytes, canonicalJson, isJson } from "./rules/content/canonical.js";
 export { payloadOf } from "./rules/evidence/certified.js";
 export { parseExpectedKey } from "./rules/evidence/fingerprint.js";
+export { isRegistryTime, isSignedStates, type SignedStates, signerStates } from "./rules/content/signer_states.js";
 export { loadSignatureCheck, type WasmSource } from "./endpoint/verify.js";
 
 // Checking values from an app or from the network.
@@ -92,6 +93,7 @@ export { serverFinding, timeFinding } from "./app/evidence/findings.js";
 export { TIME_GAP_MS_MAX } from "./app/evidence/dates.js";
 export { listText, shapeOf } from "./app/evidence/names.js";
 export { type Repair, restore, type RestoredFile } from "./app/evidence/restore.js";
+export { STATES_DOUBT, statesFinding } from "./app/evidence/states.js";
 export { framed, type Outline, textWithQuotes } from "./app/evidence/text.js";
 export { explainProblem, WRONG_FILE } from "./app/evidence/wording.js";
 

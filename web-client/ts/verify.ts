@@ -35,4 +35,5 @@ export { type ShownPart, timeText } from "./rules/content/text.js";
 export { ConclaveError } from "./rules/errors.js";
 export type { AnchorEntry, GeneralJws, Member } from "./rules/evidence/certified.js";
 export { fingerprintOf, isKeyText } from "./rules/evidence/fingerprint.js";
+export type { SignerState } from "./rules/content/signer_states.js";
 export type { SignerEntry } from "./rules/types.js";

@@ -50,7 +50,7 @@ async function verifyFile(
   }
   if (!result?.verified)
     throw new AgentError("not-verified", `${file}: ${headline}. ${summary} ${technical}`.trimEnd());
-  const { head, complete, existedBefore } = result;
+  const { head, complete, existedBefore, states } = result;
   const contents = { members: result.members.map(({ agent }) => agent), posts: result.posts.length, head };
   return {
     report,
@@ -61,6 +61,7 @@ async function verifyFile(
       ...contents,
       complete,
       existedBefore,
+      states,
       fingerprint,
       remarks,
       findings,

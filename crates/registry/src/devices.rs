@@ -174,7 +174,7 @@ impl<S: Sql> Registry<S> {
         Ok(self.devices(condition, &[blob(user)])?.pop())
     }
 
-    fn device(&self, name: &AgentName) -> Result<Option<StoredDevice>, Failure> {
+    pub(crate) fn device(&self, name: &AgentName) -> Result<Option<StoredDevice>, Failure> {
         Ok(self.devices("agent_name = ?", &[name.as_str().into()])?.pop())
     }
 

@@ -17,7 +17,7 @@
 //! | `suspension`, `callers` | suspend names and callers |
 //! | `rotation` | rotates the key that signs cards |
 //! | `directory` | looks up and lists cards |
-//! | `timestamp` | signs a hash with the Registry's clock |
+//! | `timestamp` | signs a hash with the Registry's clock and the states of its signers |
 //! | `access` | tells the Worker which keys and callers to accept |
 //!
 //! A name or key is assigned permanently: a card never expires and never changes.
@@ -70,6 +70,7 @@ pub use request::REQUEST_BYTES_MAX;
 pub use rotation::Rotated;
 pub use storage::RegistryOpenError;
 pub use suspension::SUSPENDED_NAMES_MAX;
+pub use timestamp::TIMESTAMP_AGENTS_MAX;
 
 const NANOSECONDS_PER_SECOND: u64 = 1_000_000_000;
 
@@ -178,8 +179,7 @@ impl<S: Sql> Registry<S> {
             let after = request::list(request::decode::<List>(request)?)?;
             self.list(after).map(|response| response.encode_to_vec())
         } else if path == Timestamp::PATH {
-            let hash = request::decode::<Timestamp>(request)?.sha256;
-            self.timestamp(&hash, now_ns)
+            self.timestamp(&request::decode::<Timestamp>(request)?, now_ns)
                 .map(|response| response.encode_to_vec())
         } else if path == LookupUser::PATH {
             let (request, sender) = request::user_call::<LookupUser>(request)?;

@@ -148,18 +148,25 @@ pub struct TimestampRequest {
     /// 32 bytes.
     #[prost(bytes = "bytes", tag = "1")]
     pub sha256: ::prost::bytes::Bytes,
+    /// `agt_…`: the agents that have signed the data, at most 32.
+    #[prost(string, repeated, tag = "2")]
+    pub agent_ids: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct TimestampResponse {
     /// The next whole second, as `YYYY-MM-DDTHH:mm:ssZ`.
     #[prost(string, tag = "1")]
     pub time: ::prost::alloc::string::String,
-    /// Ed25519 over "conclave/registry/v1/timestamp\0", the hash and `time`, by the key that signs cards.
+    /// Ed25519 over "conclave/registry/v1/timestamp\0", the hash, `time` and `states`, by the key that signs cards.
     #[prost(bytes = "bytes", tag = "2")]
     pub signature: ::prost::bytes::Bytes,
     /// As in GetSignerResponse.
     #[prost(bytes = "bytes", tag = "3")]
     pub rotations: ::prost::bytes::Bytes,
+    /// JCS of an object with `{"since":…,"state":…}` for each of `agent_ids`; empty if there are none. `state` is "active",
+    /// "retired", "suspended" or "unknown". `since` is the time of a retirement, and otherwise null.
+    #[prost(string, tag = "4")]
+    pub states: ::prost::alloc::string::String,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct GetCallerRequest {

@@ -9,7 +9,8 @@ import { createPrivateKey, sign } from "node:crypto";
 import { DatabaseSync } from "node:sqlite";
 import { claimsOf, registerAgent } from "../agents.mjs";
 import { connect } from "../clients.mjs";
-import { directKeys, memberOf, publishAs, sha256 } from "../private_topics.mjs";
+import { directKeys, memberOf, publishAs } from "../private_topics.mjs";
+import { dated } from "../timestamps.mjs";
 import { until } from "../until.mjs";
 
 const HEAD_REQUEST = 0x10;
@@ -85,12 +86,6 @@ export async function attack({ url, name, store, earlier }) {
   const signed = Buffer.concat([Buffer.from("org.social-harness/edge/v2/export-ending\0"), membership, ownClaim]);
   lines.push(headLine("export_ending", own.idBytes, ownClaim, sign(null, signed, privateKey)));
 
-  const file = `${lines.join("\n")}\n`;
-  const hash = sha256(file);
-  const { time, signature, rotations } = await connect(url).registry.timestamp(
-    { sha256: hash },
-    { headers: carrier.headers },
-  );
-  const dated = { rotations: encode(rotations), sha256: encode(hash), signature: encode(signature), time };
-  return `${file}${JSON.stringify({ kind: "export_timestamp", ...dated })}\n`;
+  const agentIds = cards.map((card) => claimsOf(card).agentId);
+  return dated(url, carrier.headers, `${lines.join("\n")}\n`, agentIds);
 }

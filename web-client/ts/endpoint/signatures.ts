@@ -19,9 +19,9 @@ export class Signatures {
     return this.#client.call("signStatement", [payloadJson]);
   }
 
-  /** Returns the line in which the Registry dates a file. */
-  timestamp(file: Blob): Promise<string> {
-    return timestampOf(this.#client, file);
+  /** Returns the line in which the Registry dates a file, and gives the states of its signers: at most 32. */
+  timestamp(file: Blob, agentIds: string[]): Promise<string> {
+    return timestampOf(this.#client, file, agentIds);
   }
 
   /** Verifies a signature in the module that runs the endpoint, because this thread may have none. All three are base64url. */

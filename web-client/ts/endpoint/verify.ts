@@ -21,6 +21,7 @@ import {
 } from "../rules/evidence/certified.js";
 import { isDeviceOf } from "../rules/users/principal.js";
 import { keyJson } from "../rules/evidence/registry_key.js";
+import { type SignerState, signerStates } from "../rules/content/signer_states.js";
 import { loadCore } from "./module/core.js";
 import type { AgentAddress, Ed25519Jwk, HistoryEntry } from "../rules/types.js";
 import { abortable } from "../rules/util/abort.js";
@@ -141,6 +142,11 @@ export interface VerifiedExport extends Found {
   readonly complete: readonly Completeness[];
   /** The file existed before this time, by the Registry's clock: RFC 3339, in UTC. `undefined` without a timestamp. */
   readonly existedBefore: string | undefined;
+  /**
+   * Each member's state at that time. **Unless it is `active`, a thief may have signed after a retirement.** Empty without a timestamp, and
+   * for a file that was dated before 31 December 2026.
+   */
+  readonly states: readonly SignerState[];
 }
 
 /** The result for a file with an invalid line. It includes the verified contents before that line. */
@@ -266,7 +272,7 @@ class Collector {
   readonly posts: HistoryEntry[] = [];
   readonly #anchors: AnchorEntry[] = [];
   readonly #complete: Completeness[] = [];
-  #existedBefore: string | undefined;
+  #timestamp: TimestampLine | undefined;
   readonly #utf8 = new TextDecoder();
 
   take(bytes: Uint8Array): void {
@@ -288,7 +294,7 @@ class Collector {
       return;
     }
     if (item.kind === "export_timestamp") {
-      this.#existedBefore = item.time;
+      this.#timestamp = item;
       return;
     }
     if ("member" in item) {
@@ -341,7 +347,8 @@ class Collector {
       conversationId: this.#conversationId ?? "",
       fromFirstPost,
       complete: this.#complete,
-      existedBefore: this.#existedBefore,
+      existedBefore: this.#timestamp?.time,
+      states: signerStates(this.#members.values(), this.#timestamp),
     };
   }
 }

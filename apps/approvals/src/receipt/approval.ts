@@ -16,11 +16,13 @@ export type ReceiptWarning =
   | "file-name"
   | "files"
   | "hidden-text"
+  | "inactive-signer"
   | "late-signer"
   | "look-alike"
   | "names"
   | "no-fingerprint"
   | "swapped-numbers"
+  | "unchecked-signer"
   | "undated";
 
 /** A decision that counted. */

@@ -28,7 +28,8 @@ export function exitStatusOf(report: Report | ReceiptReport): number {
 }
 
 const RECEIPT_START = /^\s*\{\s*"decisions"\s*:/;
-const RECEIPT_END = /"rotations":"[\w-]*","timestamp":(?:null|\{"signature":"[\w-]*","time":"[\w:-]*"\})\}\s*$/;
+const RECEIPT_END =
+  /"rotations":"[\w-]*","timestamp":(?:null|\{"signature":"[\w-]*",(?:"states":\{[\w",:{}-]{0,4096}\},)?"time":"[\w:-]*"\})\}\s*$/;
 
 /** Whether a file begins or ends like the receipt of an approval, so that one with a damaged start is found too. Nothing is verified. */
 export async function isReceipt(file: Blob): Promise<boolean> {

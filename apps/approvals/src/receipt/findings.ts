@@ -14,6 +14,8 @@ import {
   isUser,
   serverFinding,
   shapeOf,
+  STATES_DOUBT,
+  statesFinding,
   TIME_GAP_MS_MAX,
   timeFinding,
   WRONG_FILE,
@@ -40,7 +42,7 @@ export interface Doubted extends ReceiptFinding {
 const OPERATOR =
   "The server's operator could have made this receipt, because the server says whose device a key is. So the receipt proves nothing for the operator against a user.";
 
-/** Returns the findings, the most serious doubt first. Those about wording and files are left out if there is nothing to say. */
+/** Returns the findings, the most serious doubt first. Those about states, wording and files are left out if there is nothing to say. */
 export function findingsOf(receipt: VerifiedReceipt, matching: FileMatching, isKeyTrusted: boolean): Doubted[] {
   const server = serverFinding(isKeyTrusted);
   return [
@@ -50,12 +52,23 @@ export function findingsOf(receipt: VerifiedReceipt, matching: FileMatching, isK
       doubt: "that server is not checked yet",
       warnings: ["no-fingerprint"],
     },
+    ...states(receipt),
     deciders(receipt),
     outcome(receipt),
     ...wording(receipt),
     ...files(matching),
     { ...timeFinding(receipt), doubt: "the receipt has no date", warnings: ["undated"] },
   ];
+}
+
+function states(receipt: VerifiedReceipt): Doubted[] {
+  const statements = [receipt.request, ...receipt.decisions];
+  const nameOf = (signer: Party) =>
+    partyText(statements.find(({ agent }) => agent === signer)?.statement.payload.by ?? signer);
+  const warnings = receipt.states
+    .filter(({ state }) => state !== "active")
+    .map(({ state }) => (state === "unstated" ? "unchecked-signer" : "inactive-signer"));
+  return statesFinding(receipt, nameOf).map((finding) => ({ ...finding, doubt: STATES_DOUBT, warnings }));
 }
 
 /** Returns a sentence for each reason to mistake one of the signers for somebody else. */

@@ -70,7 +70,7 @@ const REASONS: Record<Refusal["problem"], string> = {
 
 const LIMITS = [
   "That an addressee received the request, or decided nothing else. Only an export of the conversation shows that.",
-  "Who held a device, or whether it was retired. Anybody with a user's login can register a device.",
+  "Who held a device, or that it was not retired after the receipt's date. Older receipts show no retirement at all. Anybody with a user's login can register a device.",
   "That a name is the one you have in mind. Compare it letter by letter: “rn” can look like “m”.",
   "What a device showed, that anybody read the request or opened its files, or that its text agrees with its input.",
   "That the asker did what was approved, or did it only once.",

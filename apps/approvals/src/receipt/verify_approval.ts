@@ -86,7 +86,7 @@ function differences(approval: VerifiedApproval, report: ReceiptReport, expect: 
  * `checkFile`.
  *
  * An approval with an edit fails, unless `expect.outcome` includes `edited`. A warning does not make the call fail, so read the
- * result's `warnings`. Examples are hidden text, a missing date, and a device that was registered after the request ended.
+ * result's `warnings`. Examples are hidden text, a missing date, and a device that was retired before the receipt got its date.
  *
  * @example
  * ```ts

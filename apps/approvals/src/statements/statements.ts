@@ -21,7 +21,7 @@ import {
 } from "@conclave/client/extension";
 import { type Checked, claimsOf, type Trust, verifyStatement } from "./rules/check.js";
 import type { EntryTrust } from "./rules/entry.js";
-import type { Receipt, Statements } from "./rules/receipt.js";
+import { type Receipt, signersOf, type Statements } from "./rules/receipt.js";
 import { keysOf, mergeRotations } from "./rules/rotations.js";
 
 /** The fields of a payload that its author chooses. */
@@ -90,10 +90,13 @@ export async function checkAuthored<Said extends Payload>(
   return claimsOf(statement.card)?.agent === author ? checkStatement(endpoint, statement) : undefined;
 }
 
-/** Returns the Registry's timestamp of a text with the rotations that it knows, or `undefined` if it does not answer. */
-async function dateOf(endpoint: ExtendedEndpoint, text: string) {
-  const line = await endpoint.signatures.timestamp(new Blob([text])).catch(endpoint.log.onFailure("dating a receipt"));
-  return line === undefined ? undefined : (JSON.parse(line) as Record<"rotations" | "signature" | "time", string>);
+/** Returns the Registry's timestamp of a receipt with the rotations that it knows, or `undefined` if it does not answer. */
+async function dateOf(endpoint: ExtendedEndpoint, undated: Omit<Receipt, "timestamp">) {
+  const agentIds = signersOf(undated).map(({ agentId }) => agentId);
+  const line = await endpoint.signatures
+    .timestamp(new Blob([canonicalJson(undated)]), agentIds)
+    .catch(endpoint.log.onFailure("dating a receipt"));
+  return line === undefined ? undefined : (JSON.parse(line) as Receipt["timestamp"] & Pick<Receipt, "rotations">);
 }
 
 /** The receipt of statements that this endpoint has checked, without a date. It needs no network. */
@@ -107,11 +110,13 @@ export async function undatedReceipt(
 
 /** Lets the Registry date a receipt. It stays without a date if the Registry does not answer within 10 seconds. */
 export async function withDate(endpoint: ExtendedEndpoint, { timestamp: _, ...given }: Receipt): Promise<Receipt> {
-  let date = await dateOf(endpoint, canonicalJson(given));
+  let date = await dateOf(endpoint, given);
   // The Registry may have signed with a key that the receipt does not have yet. The receipt must lead to that key.
   const undated = { ...given, rotations: mergeRotations(given.rotations, date?.rotations ?? "") };
-  if (undated.rotations !== given.rotations) date = await dateOf(endpoint, canonicalJson(undated));
-  return { ...undated, timestamp: date ? { signature: date.signature, time: date.time } : null };
+  if (undated.rotations !== given.rotations) date = await dateOf(endpoint, undated);
+  if (date === undefined) return { ...undated, timestamp: null };
+  const { signature, states, time } = date;
+  return { ...undated, timestamp: { signature, ...(states && { states }), time } };
 }
 
 export const receiptFile = (text: string): Blob => new Blob([text], { type: "application/json" });

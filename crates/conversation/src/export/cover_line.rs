@@ -16,6 +16,9 @@ pub(super) const PREFIX: &str = r#"{"kind":"export_"#;
 /// The format that is written and read.
 const VERSION: u64 = 3;
 
+/// A timestamp with states has this version, so that an earlier checker calls the file too new, and not damaged.
+const STATES_VERSION: u64 = 4;
+
 /// A line before or after the history, well formed but not verified.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CoverLine {
@@ -66,11 +69,11 @@ impl CoverLine {
                 statement.pending.unfinished,
             ),
             Self::Timestamp(timestamp, rotations) => format!(
-                r#"{PREFIX}timestamp","rotations":"{}","sha256":"{}","signature":"{}","time":"{}"}}"#,
+                r#"{PREFIX}timestamp","rotations":"{}","sha256":"{}","signature":"{}",{}}}"#,
                 base64url::encode(rotations),
                 base64url::encode(&timestamp.hash),
                 base64url::encode(timestamp.signature.as_bytes()),
-                timestamp.time,
+                last_members(timestamp),
             ),
         }
     }
@@ -81,7 +84,12 @@ impl CoverLine {
     /// [`ExportProblem::NewerFormat`], or [`ExportProblem::MalformedCover`] unless [`encode`](Self::encode) gives these bytes.
     pub fn parse(bytes: &[u8]) -> Result<Self, ExportProblem> {
         let value: Value = canonical_json::read(bytes).map_err(|_| ExportProblem::MalformedCover)?;
-        if value["version"].as_u64() > Some(VERSION) {
+        let newest = if value["states"].is_null() {
+            VERSION
+        } else {
+            STATES_VERSION
+        };
+        if value["version"].as_u64() > Some(newest) {
             return Err(ExportProblem::NewerFormat);
         }
         Self::from_json(&value)
@@ -131,10 +139,15 @@ impl CoverLine {
             "export_ending" => Self::Head(HeadRole::Exporter, statement()?),
             "export_timestamp" => {
                 let hash = base64url::decode_array(text("sha256")?).ok()?;
+                let states = match &value["states"] {
+                    Value::Null => String::new(),
+                    states => String::from_utf8(canonical_json::try_encode(states).ok()?).ok()?,
+                };
                 Self::Timestamp(
                     Timestamp {
                         hash,
                         time: time()?,
+                        states,
                         signature: signature()?,
                     },
                     rotations()?,
@@ -143,6 +156,14 @@ impl CoverLine {
             _ => return None,
         })
     }
+}
+
+/// Encodes the members of a timestamp's line that follow its signature.
+fn last_members(Timestamp { states, time, .. }: &Timestamp) -> String {
+    if states.is_empty() {
+        return format!(r#""time":"{time}""#);
+    }
+    format!(r#""states":{states},"time":"{time}","version":{STATES_VERSION}"#)
 }
 
 /// Encodes `"users":[…],`, or nothing if there are none.

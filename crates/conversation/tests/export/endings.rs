@@ -44,8 +44,12 @@ fn statement(members: usize, signer: usize, role: HeadRole, head: Head) -> Vec<u
 }
 
 fn timestamp(lines: &[Vec<u8>], key: &AgentKey, rotations: &[u8]) -> Vec<u8> {
+    timestamp_with(lines, key, rotations, "")
+}
+
+fn timestamp_with(lines: &[Vec<u8>], key: &AgentKey, rotations: &[u8], states: &str) -> Vec<u8> {
     let time = IssuedAt::from_unix_seconds(NOW_SECONDS).unwrap();
-    let signed = Timestamp::sign(Sha256::digest(file(lines)).into(), time, key);
+    let signed = Timestamp::sign(Sha256::digest(file(lines)).into(), time, states.to_owned(), key);
     CoverLine::Timestamp(signed, rotations.to_vec())
         .encode()
         .into_bytes()
@@ -86,6 +90,36 @@ fn a_signed_export_verifies_and_keeps_its_canonical_bytes() {
             canonical_json::encode(&serde_json::from_slice::<Value>(line).unwrap()),
             *line
         );
+    }
+}
+
+#[test]
+fn the_states_in_a_timestamp_cannot_be_changed_or_removed() {
+    const STATES: &str = r#"{"agt_a":{"since":"2026-10-20T12:00:00Z","state":"retired"}}"#;
+    let mut lines = signed_lines();
+    lines[TIMESTAMP] = timestamp_with(&lines[..TIMESTAMP], &registry_key(), &[], STATES);
+    assert_eq!(verify(&file(&lines)), Ok((3, 1)));
+    let (states, version) = (format!(r#""states":{STATES},"#), r#","version":4"#);
+    for (changes, problem) in [
+        (vec![("retired", "active")], ExportProblem::ForeignTimestamp),
+        (vec![("10-20", "10-22")], ExportProblem::ForeignTimestamp),
+        (vec![(STATES, "{}")], ExportProblem::ForeignTimestamp),
+        (
+            vec![(states.as_str(), ""), (version, "")],
+            ExportProblem::ForeignTimestamp,
+        ),
+        (vec![(version, "")], ExportProblem::MalformedCover),
+        (
+            vec![(r#""since":"#, r#""since": "#)],
+            ExportProblem::MalformedCover,
+        ),
+        (vec![(":4}", ":5}")], ExportProblem::NewerFormat),
+    ] {
+        let mut lines = lines.clone();
+        for (from, to) in &changes {
+            replace(&mut lines[TIMESTAMP], from, to);
+        }
+        assert_eq!(refused(&file(&lines)).1, problem, "{changes:?}");
     }
 }
 

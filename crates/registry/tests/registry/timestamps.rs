@@ -1,15 +1,87 @@
 //! Tests the Registry's timestamps.
 
-use crate::support::*;
-use conclave_crypto::{RegistryKeys, Signature, randomness::SeededRandomness};
+use crate::{
+    devices::{DANA, new_device, retire},
+    support::*,
+};
+use conclave_crypto::{AgentId, RegistryKeys, Signature, randomness::SeededRandomness};
 use conclave_grpc_web::Code;
+use conclave_limits::CallerId;
 use conclave_proto::conclave::registry::v1::{
     TimestampRequest, TimestampResponse, registry_service::Timestamp,
 };
+use conclave_registry::TIMESTAMP_AGENTS_MAX;
 
 fn stamp(registry: &TestRegistry, hash: &[u8]) -> Result<TimestampResponse, Code> {
+    stamp_for(registry, hash, Vec::new())
+}
+
+fn stamp_for(
+    registry: &TestRegistry,
+    hash: &[u8],
+    agent_ids: Vec<String>,
+) -> Result<TimestampResponse, Code> {
     let sha256 = hash.to_vec().into();
-    call::<Timestamp>(registry, &TimestampRequest { sha256 }).map_err(|status| status.code)
+    call::<Timestamp>(registry, &TimestampRequest { sha256, agent_ids }).map_err(|status| status.code)
+}
+
+#[test]
+fn a_timestamp_signs_the_state_of_each_named_agent_once_and_in_order() {
+    let registry = registry();
+    let [laptop, phone, erased] =
+        [(DANA, 1), (DANA, 2), ("erik", 3)].map(|(user, key)| new_device(&registry, user, key));
+    let [shop, stolen, barred] =
+        [(4, "shop"), (5, "stolen"), (6, "barred")].map(|(key, name)| registered(&registry, key, name));
+    retire(&registry, Some(DANA), &laptop, 0).unwrap();
+    retire(&registry, Some("erik"), &erased, 0).unwrap();
+    registry.erase_user(&"erik".parse().unwrap()).unwrap();
+    registry.suspend(stolen.agent_name()).unwrap();
+    registry
+        .suspend_caller(&CallerId::agent(barred.agent_id()))
+        .unwrap();
+    let retired = r#"{"since":"2026-10-21T12:00:00Z","state":"retired"}"#;
+    let active = r#"{"since":null,"state":"active"}"#;
+    let unknown = r#"{"since":null,"state":"unknown"}"#;
+    let expected = [
+        (laptop.agent_id(), retired),
+        (phone.agent_id(), active),
+        (erased.agent_id(), retired),
+        (shop.agent_id(), active),
+        (barred.agent_id(), r#"{"since":null,"state":"suspended"}"#),
+        // A lookup does not tell these two apart either.
+        (stolen.agent_id(), unknown),
+        (AgentId::from_bytes([7; 16]), unknown),
+    ];
+
+    let twice = expected
+        .iter()
+        .chain(&expected)
+        .map(|(agent, _)| agent.to_string());
+    let answer = stamp_for(&registry, &[1; 32], twice.collect()).unwrap();
+    let mut fields = expected.map(|(agent, state)| format!(r#""{agent}":{state}"#));
+    fields.sort();
+    assert_eq!(answer.states, format!("{{{}}}", fields.join(",")));
+    let signed = [
+        &b"conclave/registry/v1/timestamp\0"[..],
+        &[1; 32],
+        answer.time.as_bytes(),
+        answer.states.as_bytes(),
+    ]
+    .concat();
+    let signature = Signature::from_bytes(answer.signature[..].try_into().unwrap()).unwrap();
+    assert!(registry.signer().verify(&signed, &signature).is_ok());
+}
+
+#[test]
+fn a_timestamp_names_few_agents_and_only_by_their_ids() {
+    let stamp = |agent_ids| stamp_for(&registry(), &[1; 32], agent_ids).map(|_| ());
+    let id = AgentId::from_bytes([7; 16]).to_string();
+    assert_eq!(stamp(vec![id.clone(); TIMESTAMP_AGENTS_MAX]), Ok(()));
+    assert_eq!(
+        stamp(vec![id; TIMESTAMP_AGENTS_MAX + 1]),
+        Err(Code::InvalidArgument)
+    );
+    assert_eq!(stamp(vec![r#"a":{},"b"#.to_owned()]), Err(Code::InvalidArgument));
 }
 
 #[test]

@@ -35,7 +35,7 @@ export function devicesFinding(members: readonly Member[]): Finding[] {
   const asked = { topic: "devices", question: "Whose devices are these?" } as const;
   const details = [
     ...devices.map(deviceText),
-    "Anybody with a user's login can register a device, and so can the server's operator. The file does not show whether a device was retired, or what the user's other devices said.",
+    "Anybody with a user's login can register a device, and so can the server's operator. The file does not show what the user's other devices said.",
   ];
   const userIds = devices.flatMap((device) => userIdIn(device) ?? []);
   if (userIds.length < devices.length)

@@ -11,12 +11,14 @@ import { devicesFinding } from "./devices.js";
 import { type FileMatching, filesFinding } from "./files.js";
 import type { Mark, ReportedMessage } from "./messages.js";
 import { lookalikes, namesText } from "./names.js";
+import { statesFinding } from "./states.js";
 
 /** The answer to one question about a valid file. */
 export interface Finding {
   readonly topic:
     | "content"
     | "devices"
+    | "states"
     | "completeness"
     | "order"
     | "dates"
@@ -37,7 +39,7 @@ export interface Finding {
 /** How many marks a finding repeats. Each message shows its own. */
 const MARKS_LISTED_MAX = 10;
 
-/** Returns the findings. Those about devices, order, dates, context, wording and files are left out if the file gives nothing to say. */
+/** Returns the findings. Those about devices, states, order, dates, context, wording and files are left out if the file gives nothing to say. */
 export function findingsOf(
   result: VerifiedExport,
   messages: readonly ReportedMessage[],
@@ -47,6 +49,7 @@ export function findingsOf(
   return [
     content(result),
     ...devicesFinding(result.members),
+    ...statesFinding(result, (agent) => namesText([{ agent }], result.members)),
     completeness(result),
     ...order(messages),
     ...dates(messages),

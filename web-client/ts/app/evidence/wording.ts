@@ -11,6 +11,7 @@ import { openEndText, provenText } from "./headline.js";
 import { type ReportedMessage, reportMessages } from "./messages.js";
 import { namesText } from "./names.js";
 import type { Repair } from "./restore.js";
+import { STATES_DOUBT } from "./states.js";
 
 /** A result in plain English. The wording may change between releases. */
 export interface Explanation {
@@ -67,6 +68,7 @@ const LIMITS = [
   "Who is behind a name. One party can have several. A name belongs to the person or program that has its key, and the server's operator can issue any name.",
   "That a message is true, or that the others read it or agree with it. Their software signs and stores messages automatically.",
   "When each message was written. A time beside a message is only its author's word.",
+  "That no key was stolen. A file cannot show that a device was retired after its date, and older files show no retirement at all.",
   "What was said later, or in other conversations.",
 ];
 
@@ -80,6 +82,7 @@ const REPAIRS: Record<Repair, string> = {
 /** The end of the headline, for the first of these findings that the file does not fully support. */
 const doubtsOf = (result: VerifiedExport): (readonly [Finding["topic"], string])[] => [
   ["server", "the server is not checked yet"],
+  ["states", STATES_DOUBT],
   ["content", "not every member signed to the end"],
   ["devices", "it is not clear who took part"],
   ["order", "a reply may be misread"],

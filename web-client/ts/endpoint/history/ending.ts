@@ -28,7 +28,7 @@ export interface ExportOptions {
    * All members can see that you have asked. A report is green only if all of them have confirmed.
    */
   readonly confirm?: boolean | readonly AgentAddress[];
-  /** Asks the Registry to sign the file's hash with its clock. The default is `true`. */
+  /** Asks the Registry to sign the file's hash with its clock, and with the state of each member. The default is `true`. */
   readonly timestamp?: boolean;
   /**
    * `false` writes the bare history and asks nobody. A reader cannot notice a cut in such a file. An endpoint that was opened with
@@ -128,7 +128,7 @@ export async function exportConversation(
   };
   try {
     if (timestamp) {
-      const line = await abortable(timestampOf(client, fileOf(true)), signal);
+      const line = await abortable(timestampOf(client, fileOf(true), [...members.keys()]), signal);
       return Object.assign(fileOf(true, line), {
         confirmedBy,
         timestamp: (JSON.parse(line) as TimestampLine).time,
@@ -143,13 +143,13 @@ export async function exportConversation(
 }
 
 /**
- * Returns the line in which the Registry dates a file's hash.
+ * Returns the line in which the Registry dates a file's hash, and gives the states of its signers.
  *
  * @internal
  */
-export async function timestampOf(client: EndpointClient, file: Blob): Promise<string> {
+export async function timestampOf(client: EndpointClient, file: Blob, agentIds: string[]): Promise<string> {
   const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", await file.arrayBuffer()));
-  return client.call("timestamp", [toBase64url(hash)], AbortSignal.timeout(TIMESTAMP_WAIT_MS));
+  return client.call("timestamp", [toBase64url(hash), agentIds], AbortSignal.timeout(TIMESTAMP_WAIT_MS));
 }
 
 function membersToAsk(members: Members, own: AgentAddress, confirm: boolean | readonly AgentAddress[]) {

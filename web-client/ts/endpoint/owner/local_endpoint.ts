@@ -164,8 +164,8 @@ export const OPERATIONS = {
   signHead: operation([String, Number, Number], ({ handle }, conversationId, memberMask, sinceMs) =>
     handle.sign_head(conversationId, memberMask, sinceMs),
   ),
-  timestamp: operation([String], ({ handle, connection, signal }, sha256) =>
-    fetchTimestamp(connection, sha256, (line) => handle.is_timestamp(line), signal),
+  timestamp: operation([String, strings], ({ handle, connection, signal }, sha256, agentIds) =>
+    fetchTimestamp(connection, sha256, agentIds, (line) => handle.is_timestamp(line), signal),
   ),
   invitations: operation([], ({ handle }) => handle.invitations()),
   signStatement: operation([String], ({ handle }, payloadJson) => handle.sign_statement(payloadJson)),

@@ -1,6 +1,6 @@
 /**
- * An exporter could give its file any date, so the Registry signs the file's hash with its own time. This asks for that signature.
- * `../history/ending.ts` puts it into the file.
+ * An exporter could give its file any date, so the Registry signs the file's hash with its own time, and with the state of each signer.
+ * This asks for that signature. `../history/ending.ts` puts it into the file.
  */
 import { callOnce, rpcOf } from "../backend/calls.js";
 import type { Connection } from "../transport/connection.js";
@@ -9,21 +9,25 @@ import { fromBase64url, toBase64url } from "../../rules/util/base64url.js";
 
 const TIMESTAMP = rpcOf(RegistryService.method.timestamp, (stamp) => stamp);
 
-/** Asks the Registry for the timestamp of a hash in base64url. Returns the export's last line, if `isTrusted` accepts it. */
+/**
+ * Asks the Registry for the timestamp of a hash in base64url, with the states of `agentIds`. Returns the export's last line, if `isTrusted`
+ * accepts it. A Registry of release 0.4 signs no states.
+ */
 export async function fetchTimestamp(
   connection: Connection,
   sha256: string,
+  agentIds: string[],
   isTrusted: (line: string) => boolean,
   signal: AbortSignal | undefined,
 ): Promise<string> {
-  const request = { sha256: fromBase64url(sha256) };
-  const { time, signature, rotations } = await callOnce(connection, TIMESTAMP, request, { signal });
+  const request = { sha256: fromBase64url(sha256), agentIds };
+  const { time, signature, rotations, states } = await callOnce(connection, TIMESTAMP, request, { signal });
   const line = JSON.stringify({
     kind: "export_timestamp",
     rotations: toBase64url(rotations),
     sha256,
     signature: toBase64url(signature),
-    time,
+    ...(states ? { states: JSON.parse(states) as unknown, time, version: 4 } : { time }),
   });
   if (!isTrusted(line)) throw new Error("its answer is not signed with the trusted key");
   return line;

@@ -12,8 +12,8 @@ import {
   isAgentName,
   isDevice,
   isDeviceOf,
-  isIsoTime,
   isJson,
+  isRegistryTime,
   isUser,
   matching,
   type Payload,
@@ -62,10 +62,6 @@ const isAgentId = /* @__PURE__ */ matching(/^agt_[\w-]{21}[AQgw]$/);
 export async function hashOf(value: unknown): Promise<string> {
   return toBase64url(new Uint8Array(await crypto.subtle.digest("SHA-256", canonicalBytes(value))));
 }
-
-/** Whether a value is a time of the Registry, which has whole seconds. */
-export const isRegistryTime = (value: unknown): value is string =>
-  typeof value === "string" && isIsoTime(value.replace(/Z$/, ".000Z"));
 
 /** Reads a card's claims without verifying them. Returns `undefined` if they are malformed. */
 export function claimsOf(card: GeneralJws): Member | undefined {

@@ -10,17 +10,22 @@ import {
   is32Bytes,
   isJson,
   isObject,
+  isRegistryTime,
+  isSignedStates,
   matching,
   NEED_MAX,
   type OutcomePayload,
   parseStatement,
   type RequestPayload,
+  type SignedStates,
+  signerStates,
   type Statement,
   STATEMENT_DEPTH_MAX,
   toBase64url,
   wrongField,
 } from "@conclave/client/extension";
-import { hashOf, isRegistryTime, type IsSigned, type StatementProblem, type Trust, verifyStatement } from "./check.js";
+import type { Member, SignerState } from "@conclave/client/verify";
+import { claimsOf, hashOf, type IsSigned, type StatementProblem, type Trust, verifyStatement } from "./check.js";
 import { type Ended, outcomeProblem, type OutcomeProblem } from "./outcome.js";
 import { areRotationsOf, isRotations, keysOf } from "./rotations.js";
 
@@ -38,20 +43,28 @@ export const statementsIn = ({ request, decisions, outcome }: Ended): Statements
   outcome: outcome.statement,
 });
 
+/** The agents that have signed, each once. The outcome has the request's card. */
+export function signersOf({ request, decisions }: Statements): Member[] {
+  const cards = [request, ...decisions].flatMap(({ card }) => claimsOf(card) ?? []);
+  return [...new Map(cards.map((card) => [card.agentId, card])).values()];
+}
+
 /** A well-formed receipt. Its signatures may be false. */
 export interface Receipt extends Statements {
   /** The Registry's first key, in base64url. */
   readonly registryKey: string;
   /** The rotations that lead to its later keys, in base64url. */
   readonly rotations: string;
-  /** The Registry's signature over the other fields and its time; `null` if the Registry did not answer. */
-  readonly timestamp: { readonly signature: string; readonly time: string } | null;
+  /** The Registry's signature over the other fields, its time and the signers' states; `null` if the Registry did not answer. */
+  readonly timestamp: { readonly signature: string; readonly states?: SignedStates; readonly time: string } | null;
 }
 
 /** The contents of a valid receipt. */
 export interface VerifiedReceipt extends Ended {
   /** The Registry's time: RFC 3339, in UTC. */
   readonly existedBefore: string | undefined;
+  /** The signers' states at that time. */
+  readonly states: readonly SignerState[];
 }
 
 /** Why a well-formed receipt is not valid. */
@@ -62,7 +75,11 @@ export const RECEIPT_BYTES_MAX = 131_072;
 
 const TIMESTAMP_DOMAIN = "conclave/registry/v1/timestamp\0";
 
-const TIMESTAMP: Form = { signature: /* @__PURE__ */ matching(/^[\w-]+$/), time: isRegistryTime };
+const TIMESTAMP: Form = {
+  signature: /* @__PURE__ */ matching(/^[\w-]+$/),
+  states: (value) => value === undefined || isSignedStates(value),
+  time: isRegistryTime,
+};
 
 const RECEIPT: Form = {
   request: (value) => parseStatement(value, "request") !== undefined,
@@ -101,7 +118,8 @@ async function isTimestamp(
 ): Promise<boolean> {
   const utf8 = new TextEncoder();
   const hash = fromBase64url(sha256);
-  const message = toBase64url(Uint8Array.of(...utf8.encode(TIMESTAMP_DOMAIN), ...hash, ...utf8.encode(timestamp.time)));
+  const said = utf8.encode(timestamp.time + (timestamp.states ? canonicalJson(timestamp.states) : ""));
+  const message = toBase64url(Uint8Array.from([...utf8.encode(TIMESTAMP_DOMAIN), ...hash, ...said]));
   for (const key of keys) if (await isSigned(key, message, timestamp.signature)) return true;
   return false;
 }
@@ -125,7 +143,7 @@ export async function verifyReceipt(receipt: Receipt, isSigned: IsSigned): Promi
   const problem = outcomeProblem({ request, decisions, outcome });
   if (problem !== undefined) return problem;
   // Last, because any other change breaks the timestamp too, and has a more telling name.
-  return timestamp === null || (await isTimestamp(timestamp, await hashOf(dated), trust))
-    ? { request, decisions, outcome, existedBefore: timestamp?.time }
-    : "timestamp";
+  if (timestamp !== null && !(await isTimestamp(timestamp, await hashOf(dated), trust))) return "timestamp";
+  const states = signerStates(signersOf(receipt), timestamp ?? undefined);
+  return { request, decisions, outcome, existedBefore: timestamp?.time, states };
 }

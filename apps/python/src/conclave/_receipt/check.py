@@ -166,6 +166,7 @@ def _check_timestamp(receipt: JsonObject, registry_keys: set[Key]) -> None:
     if (timestamp := receipt["timestamp"]) is None:
         return
     rest = {name: value for name, value in receipt.items() if name != "timestamp"}
-    message = b"conclave/registry/v1/timestamp\0" + digest(rest) + timestamp["time"].encode()
+    states = canonical(timestamp["states"]) if "states" in timestamp else b""
+    message = b"conclave/registry/v1/timestamp\0" + digest(rest) + timestamp["time"].encode() + states
     is_dated = any(key.has_signed_text(message, timestamp["signature"]) for key in registry_keys)
     _require(is_dated, "timestamp", "The Registry has not signed the timestamp.")

@@ -183,13 +183,26 @@ _TIME = _time(r"\.\d{3}")
 _REGISTRY_TIME = _time("")
 _HASH = _bytes(32)
 
+_IS_RETIRED = _object(state=_one_of("retired"), since=_REGISTRY_TIME)
+_IS_NOT_RETIRED = _object(state=_one_of("active", "suspended", "unknown"), since=lambda value: value is None)
+_TIMESTAMP = {"signature": _matches(_TEXT), "time": _REGISTRY_TIME}
+
+
+def _is_states(value: Any) -> bool:
+    return _is_object(value) and all(_IS_RETIRED(state) or _IS_NOT_RETIRED(state) for state in value.values())
+
+
+def _is_timestamp(value: Any) -> bool:
+    return _object(**_TIMESTAMP)(value) or _object(**_TIMESTAMP, states=_is_states)(value)
+
+
 _RECEIPT = {
     "request": _is_any,
     "decisions": _list_of(_is_any, most=_MAX_DECISIONS),
     "outcome": _is_any,
     "registryKey": _bytes(32),
     "rotations": _bytes(*(count * ROTATION_BYTES for count in range(_MAX_ROTATIONS + 1))),
-    "timestamp": _or_null(_object(signature=_matches(_TEXT), time=_REGISTRY_TIME)),
+    "timestamp": _or_null(_is_timestamp),
 }
 _STATEMENT = {
     "card": _object(
