@@ -101,10 +101,10 @@ impl ObjectHost {
         }
     }
 
-    /// The alarm went off. Fails if the object cannot be opened, so that the runtime retries the alarm.
+    /// The alarm went off. After a failure, the runtime logs it and retries the alarm.
     pub async fn alarm(&self) -> Result<(), String> {
         let result = async { self.host()?.alarm().await }.await;
-        result.map_err(|status| format!("{} cannot be opened: {}", self.name, status.message))
+        result.map_err(|status| format!("the alarm of {} has failed: {}", self.name, status.message))
     }
 }
 

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { createHash, randomBytes } from "node:crypto";
 import { describe, test } from "node:test";
+import { AgentObjects } from "../support/agent_objects.mjs";
 import { connect } from "../support/clients.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { addressOf, startEmulator } from "../support/emulator.mjs";
@@ -111,7 +112,10 @@ describe("a reshard", () => {
         const status = await runOperator(url, ["status"]);
         return status.code === 3 && status;
       });
-      assert.match(paused.stdout, /^warning: a reshard has paused publishes; .* run `reshard 4` again$/m);
+      assert.match(
+        paused.stdout,
+        /^warning: a reshard has paused publishes; .* run `reshard 4` again, or the deployment gives it up after three minutes$/m,
+      );
       await operate(url, "reshard", "4");
       await inThePause;
       await until("the post of the pause", async () => (await postsOf(ann, "agent:ben")).length === 2, 2 * SOON_MS);
@@ -128,6 +132,28 @@ describe("a reshard", () => {
     assert.deepEqual([after.shards, after.routerInstance, after.warnings], [16, routerInstance, []]);
     await until("both histories", async () => (await postsOf(ben, "agent:ann")).length === 3, 2 * SOON_MS);
     assert.deepEqual(await postsOf(ann, "agent:ben"), ["on one shard", "in the pause", "on sixteen shards"]);
+  });
+
+  test("whose runtime and command die between two shards' switches is finished by the deployment", async (context) => {
+    const runtime = await new AgentObjects().listen();
+    const variables = { ...OPERATOR, CONCLAVE_IDENTIFIER: "growth", CONCLAVE_OPEN: "true" };
+    await runtime.start(variables, "tests/support/agent_objects/stuck_reshard.js");
+    context.after(() => runtime.stop());
+    const url = `${runtime.url}/conclave`;
+    const assertFilled = await fill(url, 100);
+    await fetch(`${runtime.url}/hold?shard-2`);
+    await reshardOnce(url, 4);
+    const commandDies = assert.rejects(reshardOnce(url, 4));
+    await until("the switch of shard 2", async () => (await fetch(`${runtime.url}/hold`)).json());
+    await runtime.restart();
+    await commandDies;
+
+    const states = async () => (await postCommand(url, "status")).objects.map(({ state }) => state);
+    const isOver = async () => (await states()).every((state) => state === "serving");
+    await until("the end of the reshard", isOver, 2 * SOON_MS, 1_000);
+    assert.equal((await postCommand(url, "status")).shards, 4);
+    await assertFilled();
+    await (await fill(url, 100))();
   });
 
   test("leaves old bodies in a bucket, where the new shards read them and then copy them", async (context) => {

@@ -98,11 +98,14 @@ test("the shortest pause is that of the largest shard, and the longest that of a
   assert.match(printed.calls[0].arguments[0], /about 20 s to 5 min,/);
 });
 
-test("after an abort that broke off, status advises the abort, and a new reshard asks first", async () => {
+test("after an abort that broke off, status says so, and a new reshard asks first", async () => {
   const objects = [{ name: "shard-0", state: "serving", bytes: 1_000, error: null, isAbortingReshard: true }];
   const found = { shards: 1, shardCapacityBytes: 1 << 20, error: null, objects };
   const deployment = { call: async (command) => (command === "status" ? found : assert.fail(command)) };
-  assert.match((await status({ deployment })).json.warnings.join(), /run `abort-reshard` again$/);
+  assert.match(
+    (await status({ deployment })).json.warnings.join(),
+    /^giving up a reshard has not finished.* keeps trying$/,
+  );
   const confirm = () => Promise.reject(new Error("not confirmed"));
   await assert.rejects(reshard({ deployment, argument: "64", confirm }), /not confirmed/);
 });

@@ -189,7 +189,8 @@ then prints the steps.`,
 retry them. Reads go on. The command first says how long it expects the pause to last.
 
 Ctrl-C gives up, unless the last step of the copy has begun. A small deployment has only that step.
-After a crash or a lost connection, run the command again.`,
+After a crash or a lost connection, run the command again within three minutes. Otherwise the deployment gives up
+by itself, or finishes if it is too late for that.`,
     run: reshard,
   },
   "abort-reshard": {

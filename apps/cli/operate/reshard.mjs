@@ -1,4 +1,4 @@
-// Takes a deployment to more shards. The deployment knows what is left to do (crates/topiclog/src/backend/reshard.rs), so this file
+// Takes a deployment to more shards. The deployment knows what is left to do (crates/topiclog/src/reshard/driver.rs), so this file
 // only repeats one command, and tells the operator how far it is.
 
 /** @import { Context } from "./commands.mjs" */
@@ -112,10 +112,10 @@ const mayBeUnfinished = (/** @type {Context["deployment"]} */ deployment) =>
   );
 
 const WHILE_PAUSED =
-  "Publishes may still be paused. Run this command again to continue, or `abort-reshard` to give up.";
+  "Publishes may still be paused. Run this command again to continue, or `abort-reshard` to give up. Otherwise the deployment ends the pause by itself, after three minutes.";
 const WHILE_GIVING_UP = "Publishes may still be paused. Run `abort-reshard` to give up.";
 const AFTER_PAUSE =
-  "It is too late to give up: the new shards serve already. Run this command again to finish, because no backup can begin before that.";
+  "It is too late to give up: the new shards serve already. The deployment finishes by itself, and no backup can begin before that.";
 
 /** The command `abort-reshard`. */
 export async function abortReshard(/** @type {Context} */ { deployment }) {
@@ -129,11 +129,12 @@ export async function abortReshard(/** @type {Context} */ { deployment }) {
 /** The warnings of `status` about the number of shards. */
 export function growthWarnings(/** @type {Status} */ found) {
   if (isAborting(found))
-    return ["giving up a reshard has not finished, so publishes may still be paused; run `abort-reshard` again"];
+    return ["giving up a reshard has not finished, so publishes may still be paused; the deployment keeps trying"];
   const target = unfinishedReshard(found);
+  if (target === found.shards) return ["a reshard has not finished; the deployment finishes it by itself"];
   if (target !== undefined) {
-    const effect = found.shards === target ? "has not finished" : "has paused publishes";
-    return [`a reshard ${effect}; if it was interrupted, run \`reshard ${target}\` again`];
+    const remedy = `run \`reshard ${target}\` again, or the deployment gives it up after three minutes`;
+    return [`a reshard has paused publishes; if it was interrupted, ${remedy}`];
   }
   const full = found.objects.filter(({ archive }) => archive?.needsMoreShards).map(({ name }) => name);
   const next = [4, 3, 2].map((factor) => factor * found.shards).find((count) => count <= SHARDS_MAX);
@@ -148,5 +149,5 @@ const firstShard = (/** @type {Status} */ { objects }) => objects.find(({ name }
 /** The count that a reshard leads to, if there is one that can be continued. */
 const unfinishedReshard = (/** @type {Status} */ status) => firstShard(status)?.reshardTo;
 
-/** Whether the operator has given up a reshard, and some objects may not know it yet. */
+/** Whether a reshard is given up, and some objects may not know it yet. */
 const isAborting = (/** @type {Status} */ status) => firstShard(status)?.isAbortingReshard === true;

@@ -270,12 +270,9 @@ impl<P: Platform> Backend<P> {
         });
         let start = Command::Step(Step::RestoreStart {
             restore: restore.to_owned(),
+            others: Vec::from_iter(objects[1..].iter().map(ToString::to_string)),
         });
-        for (group, step) in [
-            (objects, &check),
-            (&objects[1..], &start),
-            (&objects[..1], &start),
-        ] {
+        for (group, step) in [(objects, &check), (&objects[..1], &start)] {
             self.command_all(group, step, COMMAND_DEADLINE_MS).await?;
         }
         self.ask_sequencer("instance", &CallContext::operator()).await?;

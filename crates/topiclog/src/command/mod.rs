@@ -188,6 +188,8 @@ pub enum Step {
     RestoreStart {
         /// The id of the restore.
         restore: String,
+        /// The names of the objects that this one starts before itself, even if the command dies.
+        others: Vec<String>,
     },
 }
 

@@ -228,6 +228,9 @@ impl Step {
             },
             "restore-start" => Self::RestoreStart {
                 restore: body.text("restore")?,
+                others: serde_json::from_value::<Option<_>>(body.fields["others"].clone())
+                    .map_err(|error| invalid("others", &error))?
+                    .unwrap_or_default(),
             },
             _ => return Ok(None),
         }))
@@ -250,7 +253,9 @@ impl Step {
                 json!({ "restore": restore, "backup": backup, "shards": shards }),
             ),
             Self::RestoreCheck { restore } => ("restore-check", json!({ "restore": restore })),
-            Self::RestoreStart { restore } => ("restore-start", json!({ "restore": restore })),
+            Self::RestoreStart { restore, others } => {
+                ("restore-start", json!({ "restore": restore, "others": others }))
+            }
         }
     }
 }
@@ -327,6 +332,7 @@ mod tests {
             "name": "alice", "caller": "api_key:app", "seconds": 60, "offset": 8, "now": true,
             "backup": "b", "restore": "r", "sha256": "s", "identifier": "i", "shards": 4, "schemaVersion": 2,
             "registry": { "firstKey": "f", "configuredKey": "c" }, "keepRegistry": true,
+            "others": ["registry"],
             "hasFiles": true, "id": "p", "user": "auth0|5f7c", "after": "bob", "digest": hex::encode([9; 32]),
         });
         let data = Bytes::from_static(b"a\npage");

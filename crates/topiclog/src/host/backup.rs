@@ -40,10 +40,8 @@ impl<P: ObjectPlatform> Host<P> {
                 id: id.to_owned(),
                 phase: Phase::Paused,
                 source: tables::schema_hash(sql).map_err(from_sql_error)?,
-                expires_ms: self.now_ms() + SNAPSHOT_LIFETIME_MS,
                 ..Job::default()
             };
-            self.platform.set_alarm(job.expires_ms);
             self.advance(job, &|| snapshot::discard(sql).and_then(|()| snapshot::take(sql)))?;
             running.gate.pause(pause_ms_max(shards));
         }
@@ -103,16 +101,6 @@ impl<P: ObjectPlatform> Host<P> {
             self.discard_snapshot()?;
         }
         Ok(())
-    }
-
-    /// Discards an expired snapshot, or sets the alarm for its expiry.
-    pub(super) fn expire_snapshot(&self) -> Result<(), Status> {
-        let job = self.job()?;
-        if job.is_backup() && self.now_ms() < job.expires_ms {
-            self.platform.set_alarm(job.expires_ms);
-            return Ok(());
-        }
-        self.discard_snapshot()
     }
 
     pub(super) fn discard_snapshot(&self) -> Result<(), Status> {

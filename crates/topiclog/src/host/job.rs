@@ -23,6 +23,8 @@ pub(super) enum Phase {
     Restoring,
     /// All pages have arrived. The program stays stopped until the other objects have theirs.
     Restored,
+    /// Only the object that starts last: all objects have passed the check, and those with these names must start first.
+    Starting(Vec<String>),
     /// The object takes part in a reshard.
     Resharding(Reshard),
 }
@@ -34,7 +36,7 @@ pub(super) struct Job {
     pub(super) phase: Phase,
     /// For a snapshot, what its pages depend on. For a restore, the id of its backup.
     pub(super) source: String,
-    /// When the snapshot is discarded, in milliseconds since the Unix epoch.
+    /// When the command's lease expires and the object takes over, in milliseconds since the Unix epoch. `Host::advance` sets it.
     pub(super) expires_ms: u64,
     /// How many pages were restored.
     pub(super) pages: u64,
@@ -85,7 +87,10 @@ impl Job {
     }
 
     pub(super) fn is_restore(&self) -> bool {
-        matches!(self.phase, Phase::Restoring | Phase::Restored)
+        matches!(
+            self.phase,
+            Phase::Restoring | Phase::Restored | Phase::Starting(_)
+        )
     }
 
     pub(super) const fn reshard(&self) -> Option<&Reshard> {

@@ -2,7 +2,8 @@
 //! the object's database, so that the programs need no code for that (docs/decisions/0030-backup-and-operator-commands.md).
 //!
 //! - `backup`, `restore`, `reshard`: the steps that the Worker asks for. Start here;
-//! - `job`: their stored progress; `layout`: the shard count that they work with;
+//! - `job`: their stored progress; `takeover`: ends a job whose command has died;
+//! - `layout`: the shard count that they work with;
 //! - `segments`: copies a shard's archive; `pieces`: joins a page that arrives in several requests;
 //! - `gate`: pauses and stops the program;
 //! - `snapshot`, `pages`, `tables`: copy any database in pieces while it is in use.
@@ -18,12 +19,14 @@ mod restore;
 mod segments;
 mod snapshot;
 mod tables;
+mod takeover;
 
 use std::{cell::RefCell, pin::pin, rc::Rc};
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
 use conclave_sql::{Sql as _, SqlError};
+use futures_util::future::join;
 use serde_json::json;
 
 use crate::{
@@ -44,6 +47,7 @@ use gate::Gate;
 use job::Job;
 pub(crate) use layout::Layout;
 use pieces::Pieces;
+pub use takeover::{FINISH_AFTER_MS, GIVE_UP_AFTER_MS};
 
 /// An open Registry: takes a method and its request, and returns the response.
 pub type RegistryProgram = Rc<dyn Fn(&str, Bytes) -> Result<Vec<u8>, Status>>;
@@ -165,13 +169,19 @@ impl<P: ObjectPlatform> Host<P> {
     /// Handles the alarm.
     ///
     /// # Errors
-    /// The storage cannot be opened. The platform should retry the alarm.
+    /// The storage cannot be opened, or another object has failed in a job that this one has taken over. The platform should log
+    /// the failure, and retry the alarm.
     pub async fn alarm(&self) -> Result<(), Status> {
+        // Both run at once, so that a failing object in a takeover cannot delay the program's own work.
+        let (takeover, program) = join(self.take_over_if_due(), self.program_alarm()).await;
+        program.and(takeover)
+    }
+
+    async fn program_alarm(&self) -> Result<(), Status> {
         // A frozen shard must not compact its archive: its children will need the segments that it has now.
         if self.job()?.is_stopped() || self.job()?.is_frozen() {
             return Ok(());
         }
-        self.expire_snapshot()?;
         let running = self.running()?;
         if let Program::Shard(shard) = &running.program {
             running.gate.unless_stopped(pin!(Rc::clone(shard).alarm())).await;
@@ -187,6 +197,8 @@ impl<P: ObjectPlatform> Host<P> {
 
     /// Runs the host's own methods, and passes all others to the program.
     async fn dispatch(&self, method: &str, request: Bytes) -> Result<Answered<Encoded>, Status> {
+        // Expected: after a failed write the call is still served, and the next call tries again.
+        let _ = self.limit_lease();
         if method == layout::LAYOUT_METHOD {
             return Ok(Ok(Encoded::of(&self.layout()?)).into());
         }
@@ -219,7 +231,9 @@ impl<P: ObjectPlatform> Host<P> {
                 ..
             }) => done(self.write_page(restore, sha256, page).await),
             Some(Command::Step(Step::RestoreCheck { restore })) => done(self.check_restored(restore)),
-            Some(Command::Step(Step::RestoreStart { restore })) => done(self.start(restore)),
+            Some(Command::Step(Step::RestoreStart { restore, others })) => {
+                done(self.start_after(restore, others).await)
+            }
             other => return self.call_program(method, request, other.as_ref()).await,
         };
         Ok(to_answer(response))
@@ -349,17 +363,22 @@ impl<P: ObjectPlatform> Host<P> {
     fn job(&self) -> Result<Job, Status> {
         let job = match self.job.take() {
             Some(job) => job,
-            None => Job::load(self.platform.sql()).map_err(from_sql_error)?,
+            // The alarm may be missing: the platform has given up on it, or an older release has stored the job.
+            None => Job::load(self.platform.sql())
+                .inspect(|job| self.arm_takeover(job))
+                .map_err(from_sql_error)?,
         };
         self.job.replace(Some(job.clone()));
         Ok(job)
     }
 
-    /// Runs `change` and stores `job`, in one transaction.
+    /// Runs `change` and stores `job`, in one transaction. Renews the command's lease on the job.
     fn advance(&self, job: Job, change: &dyn Fn() -> Result<(), SqlError>) -> Result<(), Status> {
+        let job = self.with_new_lease(job);
         let sql = self.platform.sql();
         sql.transaction(|| change().and_then(|()| job.store(sql)))
             .map_err(from_sql_error)?;
+        self.arm_takeover(&job);
         self.job.replace(Some(job));
         Ok(())
     }

@@ -38,7 +38,12 @@ impl<P: ObjectPlatform> Host<P> {
     pub(super) async fn reshard(&self, request: Bytes) -> Result<Body, Status> {
         let (Request { plan, step }, data) = reshard::decode(Body::decode(request)?)?;
         let (plan, sql) = (&plan, self.platform.sql());
-        match (step, self.stage(plan)?) {
+        let stage = self.stage(plan)?;
+        // Also for a step that changes nothing: shard 0 may have sent its rows long before the others.
+        if stage.is_some() {
+            self.renew_lease()?;
+        }
+        match (step, stage) {
             (Step::Join, None) => self.join(plan).await?,
             (Step::Drain, Some(Stage::Frozen)) => self.drain().await?,
             (Step::Snapshot, Some(Stage::Frozen)) => self.take_snapshot(plan)?,
@@ -59,7 +64,7 @@ impl<P: ObjectPlatform> Host<P> {
             }
             (Step::Revoke, Some(_)) => {
                 return Err(Status::failed_precondition(format!(
-                    "it is too late to give up, because the deployment has {0} shards already; run `reshard {0}` to finish",
+                    "it is too late to give up, because the deployment has {} shards already; it finishes the reshard by itself",
                     plan.to
                 )));
             }

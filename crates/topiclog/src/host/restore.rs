@@ -6,6 +6,7 @@
 use bytes::Bytes;
 use conclave_grpc_web::Status;
 use conclave_proto::conclave::internal::v1::BackupPage;
+use futures_util::future::join_all;
 use prost::Message as _;
 
 use super::{
@@ -16,11 +17,14 @@ use super::{
 };
 use crate::{
     archive::catalog,
-    command::invalid,
+    command::{self, Command, Step, invalid, no_such_object},
     deployment_record,
     platform::{ObjectName, ObjectPlatform},
     sequencer::allocator,
 };
+
+/// How long another object may take to start, in milliseconds.
+const START_DEADLINE_MS: u32 = 30_000;
 
 impl<P: ObjectPlatform> Host<P> {
     /// Stops the program and closes its streams. Replaces an unfinished restore. Deletes no data yet.
@@ -120,10 +124,35 @@ impl<P: ObjectPlatform> Host<P> {
         Ok(())
     }
 
-    /// Lets the program serve again.
-    pub(super) fn start(&self, id: &str) -> Result<(), Status> {
+    /// Starts the objects named `others`, and then this one. It stores their names first, so that its alarm can finish the work.
+    pub(super) async fn start_after(&self, id: &str, others: &[String]) -> Result<(), Status> {
         let job = self.restore_of(id)?;
-        if job.phase == Phase::Restored {
+        if job.phase == Phase::Restored && !others.is_empty() {
+            let phase = Phase::Starting(others.to_vec());
+            self.advance(Job { phase, ..job }, &|| Ok(()))?;
+        }
+        if let Phase::Starting(others) = self.job()?.phase {
+            let started = join_all(others.iter().map(|name| self.start_other(id, name))).await;
+            started.into_iter().collect::<Result<(), Status>>()?;
+        }
+        self.start(id)
+    }
+
+    async fn start_other(&self, id: &str, name: &str) -> Result<(), Status> {
+        let object = ObjectName::parse(name).ok_or_else(|| no_such_object(name))?;
+        let step = Step::RestoreStart {
+            restore: id.to_owned(),
+            others: Vec::new(),
+        };
+        let (method, request) = Command::Step(step).to_call();
+        let started = command::call(&self.platform, object, &method, request, START_DEADLINE_MS);
+        started.await.map(drop)
+    }
+
+    /// Lets the program serve again.
+    fn start(&self, id: &str) -> Result<(), Status> {
+        let job = self.restore_of(id)?;
+        if matches!(job.phase, Phase::Restored | Phase::Starting(_)) {
             self.advance(
                 Job {
                     phase: Phase::Over,

@@ -1,4 +1,5 @@
-//! An operator who reshards twice while the clients work, and sometimes gives up or runs the command in two places.
+//! An operator who reshards twice while the clients work, and sometimes gives up or runs the command in two places. In half of the
+//! reshards, the command is never run again once shard 0 has switched.
 //!
 //! The usual checkers notice a lost, repeated or reordered envelope. No client can notice a row that stays on the wrong shard, so
 //! `flaws` reads the disks.
@@ -6,6 +7,7 @@
 use std::rc::Rc;
 
 use conclave_topiclog::{command::Command, platform::ObjectName, routing::Routing};
+use serde_json::Value;
 
 use super::{edge::Edge, world::World};
 
@@ -23,7 +25,13 @@ pub(super) async fn run(world: Rc<World>, edges: Rc<Vec<Edge>>) -> u32 {
             id: None,
         };
         world.note(format!("the operator reshards to {count}"));
-        while send(&world, &edges, reshard.clone()).await.as_deref() != Some("done") {
+        let dies = world.random.chance(500);
+        while send(&world, &edges, reshard.clone()).await["stage"] != "done" {
+            if dies && send(&world, &edges, Command::Status).await["shards"] == count {
+                world.note("the operator's command dies");
+                wait_for_end(&world, &edges).await;
+                break;
+            }
             if world.are_faults_on() && world.random.chance(200) {
                 let command = world
                     .random
@@ -40,17 +48,36 @@ pub(super) async fn run(world: Rc<World>, edges: Rc<Vec<Edge>>) -> u32 {
     count
 }
 
-/// Returns the stage in the answer, or `None` after any failure.
-async fn send(world: &World, edges: &[Edge], command: Command) -> Option<String> {
+/// Only watches. The simulation fails if this never returns.
+async fn wait_for_end(world: &Rc<World>, edges: &[Edge]) {
+    let is_out = |object: &Value| object["name"] == "shard-0" && object["state"] == "serving";
+    loop {
+        world.sleep_ms(2_000).await;
+        if !world.are_faults_on() {
+            // A simulated alarm misses a forward jump of the clock, and could otherwise be late by all of it.
+            world.object(ObjectName::Shard(0)).hear_of_skipped_time(world);
+        }
+        let status = send(world, edges, Command::Status).await;
+        if status["objects"]
+            .as_array()
+            .is_some_and(|objects| objects.iter().any(is_out))
+        {
+            return;
+        }
+    }
+}
+
+/// Returns the answer, or null after any failure.
+async fn send(world: &World, edges: &[Edge], command: Command) -> Value {
     let (cancellation, backend) = world.random.pick(edges).current();
-    let answer = cancellation
-        .run_until_cancelled(backend.operate(&command))
-        .await?;
+    let Some(answer) = cancellation.run_until_cancelled(backend.operate(&command)).await else {
+        return Value::Null;
+    };
     world.note(format!(
         "{command:?}: {:?}",
         answer.as_ref().map(|body| body.fields.to_string())
     ));
-    answer.ok()?.fields["stage"].as_str().map(str::to_owned)
+    answer.map_or(Value::Null, |body| body.fields)
 }
 
 /// Describes the rows that a shard has although `shard_count` gives them to another.

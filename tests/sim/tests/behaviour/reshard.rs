@@ -3,7 +3,11 @@
 use conclave_grpc_web::{Code, Status};
 use conclave_identity::building::{Account, Signer as _, Step};
 use conclave_proto::xmtp::backend::v1::{ClientEnvelope, ServerEnvelope, publish_error::Reason};
-use conclave_topiclog::{platform::ObjectName, routing::Routing};
+use conclave_topiclog::{
+    host::{FINISH_AFTER_MS, GIVE_UP_AFTER_MS},
+    platform::ObjectName,
+    routing::Routing,
+};
 use serde_json::{Value, json};
 
 use super::{
@@ -16,6 +20,9 @@ use super::{
 
 /// Enough groups to have one on each of four shards.
 const GROUPS: u32 = 12;
+
+/// Enough for shard 0 to switch the others, to prune a small deployment, and to end the reshard.
+const FINISH_MS: u64 = 4 * FINISH_AFTER_MS;
 
 impl World {
     /// Repeats the command until it reports `stage`.
@@ -33,6 +40,33 @@ impl World {
 
     fn abort_reshard(&self) -> Result<Value, Status> {
         self.operate("abort-reshard", &Value::Null)
+    }
+
+    /// Ends every object's run, as when the runtime is killed, and mends the network.
+    fn kill_runtime(&self) {
+        self.redeploy((*self.configuration()).clone());
+        self.without_faults();
+    }
+
+    fn stored_shard_count(&self) -> u32 {
+        let status = self.operate("status", &Value::Null).expect("a status");
+        serde_json::from_value(status["shards"].clone()).expect("a count")
+    }
+
+    /// Asserts that each group has `count` envelopes and takes another, and that no object is left in a reshard.
+    #[track_caller]
+    fn assert_settled(&self, shards: u32, count: usize, case: &str) {
+        let status = self.operate("status", &Value::Null).expect("a status");
+        let objects = status["objects"].as_array().expect("objects");
+        let is_settled =
+            |object: &Value| object["state"] == "serving" && object["isAbortingReshard"].is_null();
+        assert!(
+            objects.iter().all(is_settled) && status["shards"] == shards,
+            "{case}: {status}"
+        );
+        assert_eq!(self.reshard_flaws(shards), [""; 0], "{case}");
+        self.publish(to_every_group("settled")).expect(case);
+        assert!(every_log(self).iter().all(|log| log.len() == count + 1), "{case}");
     }
 
     /// Loses every step of a reshard after the first `delivered`.
@@ -219,6 +253,123 @@ fn a_reshard_that_breaks_off_at_any_call_loses_nothing_and_can_be_finished_or_gi
 }
 
 #[test]
+fn a_reshard_whose_command_and_runtime_die_at_any_call_is_finished_or_given_up_by_the_deployment() {
+    for (from, to) in [(1, 3), (2, 4)] {
+        let mut finished = 0;
+        for delivered in 0.. {
+            let world = World::new(from);
+            world.publish(to_every_group("before")).expect("published");
+            world.break_off_after(delivered);
+            if world.reshard_until(to, "done").is_ok() {
+                break;
+            }
+            let shards = world.stored_shard_count();
+            world.kill_runtime();
+            // No call wakes an object meanwhile.
+            world.advance_ms(if shards == to {
+                FINISH_MS
+            } else {
+                GIVE_UP_AFTER_MS + 1
+            });
+            world.assert_settled(shards, 1, &format!("{from} to {to}, after {delivered} calls"));
+            finished += usize::from(shards == to);
+        }
+        assert!(finished >= 8, "{finished}");
+    }
+}
+
+/// A deployment of two shards in which shard 0 has switched to four, and shard 3 has not.
+fn half_switched() -> World {
+    let world = World::new(2);
+    world.publish(to_every_group("before")).expect("published");
+    world.reshard_until(4, "copying").expect("paused");
+    // Shard 0's next two steps are `Send` and `Switch`.
+    let mut calls = 0;
+    world.on_call(move |to, method| {
+        calls += usize::from(to == SHARD && method == "reshard");
+        match to == ObjectName::Shard(3) && calls >= 2 {
+            true => CallFate::LoseRequest,
+            false => CallFate::Answer,
+        }
+    });
+    assert!(world.reshard_until(4, "done").is_err());
+    assert_eq!(world.stored_shard_count(), 4);
+    world
+}
+
+#[test]
+fn the_deployment_finishes_although_its_own_attempt_dies_at_any_call() {
+    for delivered in 0..16 {
+        let world = half_switched();
+        world.break_off_after(delivered);
+        world.advance_ms(2 * FINISH_AFTER_MS);
+        world.kill_runtime();
+        world.advance_ms(FINISH_MS);
+        world.assert_settled(4, 1, &format!("after {delivered} calls"));
+    }
+}
+
+#[test]
+fn the_deployment_keeps_trying_while_a_new_shard_does_not_answer() {
+    let world = half_switched();
+    world.advance_ms(600_000);
+    let attempts = world.calls(ObjectName::Shard(3), "reshard") as u64;
+    assert!(
+        (2..=2 * 600_000 / FINISH_AFTER_MS).contains(&attempts),
+        "{attempts}"
+    );
+    world.kill_runtime();
+    world.advance_ms(FINISH_MS);
+    world.assert_settled(4, 1, "the shard is back");
+}
+
+#[test]
+fn a_clock_that_goes_back_delays_the_end_only_until_the_next_call() {
+    let world = half_switched();
+    world.without_faults();
+    world.set_clock_ns(world.now_ns() - DAY_MS * 1_000_000);
+    assert_eq!(world.stored_shard_count(), 4);
+    world.advance_ms(FINISH_MS);
+    world.assert_settled(4, 1, "a day earlier");
+}
+
+#[test]
+fn giving_up_that_dies_at_any_call_is_finished_by_the_deployment() {
+    for delivered in 1.. {
+        let world = World::new(2);
+        world.reshard_until(4, "copying").expect("paused");
+        world.break_off_after(delivered);
+        if world.abort_reshard().is_ok() {
+            assert!(delivered > 5);
+            break;
+        }
+        world.kill_runtime();
+        world.advance_ms(FINISH_MS);
+        world.assert_settled(2, 0, &format!("after {delivered} calls"));
+    }
+}
+
+#[test]
+fn a_command_keeps_its_reshard_while_it_waits_for_a_slow_shard() {
+    let world = World::new(2);
+    let mut request = json!({ "shards": 4 });
+    request["id"] = world.operate("reshard", &request).expect("paused")["id"].take();
+    world.on_call(|to, _| match to {
+        ObjectName::Shard(1) => CallFate::LoseRequest,
+        _ => CallFate::Answer,
+    });
+    for _ in 0..3 {
+        assert_eq!(code(world.operate("reshard", &request)), Code::Unavailable);
+        world.advance_ms(GIVE_UP_AFTER_MS - 1);
+    }
+    world.without_faults();
+    assert_eq!(
+        world.operate("reshard", &request).expect("switched")["stage"],
+        "pruning"
+    );
+}
+
+#[test]
 fn a_running_command_does_not_begin_again_what_another_has_given_up() {
     let world = World::new(1);
     let mut request = json!({ "shards": 2 });
@@ -251,7 +402,7 @@ fn giving_up_ends_the_pause_although_a_new_shard_does_not_answer() {
     let refusal = world
         .operate("backup-begin", &Value::Null)
         .expect_err("a backup must wait");
-    assert!(refusal.message.contains("`abort-reshard`"), "{refusal:?}");
+    assert!(refusal.message.contains("giving up"), "{refusal:?}");
     world.reshard(2);
     assert!(every_log(&world).iter().all(|log| log.len() == 1));
 }

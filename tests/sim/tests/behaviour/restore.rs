@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use conclave_grpc_web::Code;
-use conclave_topiclog::platform::ObjectName;
+use conclave_topiclog::{host::FINISH_AFTER_MS, platform::ObjectName};
 use serde_json::json;
 
 use super::{
@@ -93,6 +93,36 @@ fn a_restore_that_breaks_off_at_any_call_mixes_no_states_and_can_run_again() {
         );
         world.restore(&backup).expect("restored");
         assert_eq!(counts(&world), [1, 1]);
+    }
+}
+
+#[test]
+fn a_restore_whose_command_and_runtime_die_while_the_objects_start_is_finished_by_the_deployment() {
+    for shards in [1, 3] {
+        let world = World::new(shards);
+        say_everywhere(&world, "kept");
+        let backup = world.back_up();
+        for delivered in 1.. {
+            let mut calls = 0;
+            world.on_call(move |_, method| {
+                calls += usize::from(method == "operator/restore-start");
+                match calls > delivered {
+                    true => CallFate::LoseRequest,
+                    false => CallFate::Answer,
+                }
+            });
+            if world.restore(&backup).is_ok() {
+                assert!(delivered >= 3);
+                break;
+            }
+            world.redeploy((*world.configuration()).clone());
+            world.without_faults();
+            world.advance_ms(FINISH_AFTER_MS + 1);
+            let status = world.operate("status", &json!({})).expect("a status").to_string();
+            assert!(!status.contains("restoring"), "after {delivered} calls: {status}");
+            say_everywhere(&world, "new");
+            assert_eq!(counts(&world), vec![2; shards as usize]);
+        }
     }
 }
 

@@ -2,10 +2,13 @@
 //!
 //! A topic's shard is its slot modulo the count. So each new shard takes its rows from one old shard, its *parent*.
 //!
-//! - `backend::reshard` orders the steps. Start there;
+//! - `driver` orders the steps. Start there;
+//! - `backend::reshard` runs the driver for the operator, and `host::takeover` when the operator's command has died;
 //! - `host::reshard` runs a step on one object, and stores the object's stage;
 //! - `shard::split` decides where a row goes, and `shard::prune` deletes it from the parent;
 //! - `shard::archiving::loan` lets a new shard read archived bodies where they are.
+
+mod driver;
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
@@ -17,6 +20,7 @@ use crate::{
     platform::{ObjectName, Platform},
     shard::prune,
 };
+pub(crate) use driver::{Driver, Progress};
 
 /// The most shards that a reshard leads to. A stream has a connection to each shard that has one of its topics.
 pub const RESHARD_COUNT_MAX: u32 = 64;
@@ -87,7 +91,7 @@ pub(crate) enum Stage {
     Receiving { pages: u64 },
     /// It has all its rows, and is still stopped.
     Received,
-    /// Only shard 0: the operator has given up, and some objects may not know it yet. It serves writes again, so that a new
+    /// Only shard 0: the reshard is given up, and some objects may not know it yet. It serves writes again, so that a new
     /// object that fails cannot prolong the pause.
     Revoked,
     /// An old shard serves under the new count, and still has its children's rows. From shard 0's switch on, there is no way back.
@@ -173,12 +177,15 @@ pub(crate) fn decode<T: DeserializeOwned>(Body { fields, data }: Body) -> Result
     Ok((fields, data))
 }
 
-/// The refusal of a command that must wait for a reshard. It names the command that ends the wait.
+/// The refusal of a command that must wait for a reshard. It says what ends the wait.
 pub(crate) fn unfinished(plan: &Plan, stage: &Stage) -> Status {
     let to = plan.to;
     Status::failed_precondition(match stage {
         Stage::Revoked => {
-            format!("giving up a reshard to {to} shards has not finished; run `abort-reshard` again")
+            format!("giving up a reshard to {to} shards has not finished; the deployment keeps trying")
+        }
+        _ if stage.is_switched() => {
+            format!("a reshard to {to} shards has not finished; the deployment finishes it by itself")
         }
         _ => format!(
             "a reshard to {to} shards has not finished; if it was interrupted, run `reshard {to}` again"
