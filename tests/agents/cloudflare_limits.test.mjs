@@ -70,6 +70,16 @@ describe("the harness", () => {
     await fails(/rowBytes is 2000001 in writeRow of Agent writer/);
   });
 
+  test("lets V8 end a Worker whose heap passes 128 MB for a moment", async () => {
+    const own = await start();
+    try {
+      assert.equal(await own.call("modest", "spike", 100e6), 100);
+      await assert.rejects(own.call("greedy", "spike", 130e6));
+    } finally {
+      await assert.rejects(own.stop(), /heap out of memory/);
+    }
+  });
+
   test("fails an isolate that keeps over 128 MB, but not for its garbage, and does so in `stop`", async () => {
     await objects.call("wasteful", "allocate", 200e6, false);
     await objects.limits.take();

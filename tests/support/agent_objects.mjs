@@ -1,5 +1,5 @@
 // Runs a Worker with `AgentObject`s in its own workerd, behind an address that stays the same when workerd is killed.
-// `stop` fails if the Worker has passed a limit of Cloudflare.
+// `stop` fails if the Worker has passed a limit of Cloudflare. V8 itself enforces the limit on the JavaScript heap.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -13,11 +13,18 @@ import { build } from "esbuild";
 import { v8FlagsOfEnvironment, writeRuntime } from "../../apps/cli/shared/runtime_config.mjs";
 import { entryPointsOf } from "../../www/build/entry_points.mjs";
 import { ENTRYPOINT, probedModules, V8_FLAGS } from "./cloudflare_limits/probed.mjs";
-import { Limits } from "./cloudflare_limits.mjs";
+import { CLOUDFLARE, Limits } from "./cloudflare_limits.mjs";
 import { temporaryFolder } from "./deployment.mjs";
 import { root } from "./project.mjs";
 
 const BACKEND_CLASSES = ["ConclaveRegistry", "ConclaveSequencer", "ConclaveShard"];
+
+/**
+ * V8 ends workerd when the heap cannot stay within this many MiB. That catches a peak between two samples of `Limits`. The flag does not
+ * cover buffers and WebAssembly memories, which `Limits` counts.
+ */
+const HEAP_LIMIT = `--max-heap-size=${Math.floor(CLOUDFLARE.memoryBytes / 2 ** 20)}`;
+const OUT_OF_HEAP = "JavaScript heap out of memory";
 
 export class AgentObjects {
   #folder = temporaryFolder();
@@ -82,7 +89,7 @@ export class AgentObjects {
     const variables = hasBackend
       ? deployment
       : { CONCLAVE_URL: deployment, PUBLIC_URL: this.url, CREDENTIAL: this.credential };
-    const options = { variables, site: "", state, v8Flags: [...v8FlagsOfEnvironment(), ...V8_FLAGS] };
+    const options = { variables, site: "", state, v8Flags: [...v8FlagsOfEnvironment(), ...V8_FLAGS, HEAP_LIMIT] };
     this.#config = writeRuntime(path.join(this.#folder.path, "runtime"), config, options);
     const socket = `(name = "limits", http = (), service = (name = "worker", entrypoint = "${ENTRYPOINT}")), `;
     fs.writeFileSync(this.#config, fs.readFileSync(this.#config, "utf8").replace("sockets = [", `$&${socket}`));
@@ -133,6 +140,8 @@ export class AgentObjects {
       this.#folder.remove();
       this.limits.close();
     });
+    // The log has all runtimes, so a restart does not hide this.
+    if (this.log.includes(OUT_OF_HEAP)) throw new Error(`Cloudflare would have stopped this Worker:\n${OUT_OF_HEAP}`);
   }
 
   async #kill() {

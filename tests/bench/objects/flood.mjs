@@ -62,4 +62,5 @@ export async function measure(stage) {
     reportValue(`a result, while another user floods with ${name}: later by`, floodedMs - calmMs, "ms", goalMs);
   }
   reportValue("the isolate's memory in those floods", (await objects.limits.take()).memoryBytes / MIB, "MiB", 64);
+  reportValue("the most wasm memory in those floods", (await objects.call("shop", "wasmPeak")) / MIB, "MiB");
 }

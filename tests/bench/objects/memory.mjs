@@ -16,8 +16,10 @@ export async function measure(stage) {
   const { objects } = stage;
   const devices = await Promise.all(Array.from({ length: 8 }, (_, index) => stage.device(`user-${index}`)));
   for (const device of devices) await stage.approval("shop", device);
-  const report = async (what) =>
+  const report = async (what) => {
     reportValue(`the isolate's memory with ${what}`, (await objects.limits.take()).memoryBytes / MIB, "MiB", MIB_MAX);
+    reportValue(`the most wasm memory so far, with ${what}`, (await objects.call("shop", "wasmPeak")) / MIB, "MiB");
+  };
   const sendAll = async (device, count, content, options) => {
     for (let sent = 0; sent < count; sent += 1) await device.send("agent:shop", content, options);
   };

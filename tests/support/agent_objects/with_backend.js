@@ -85,6 +85,11 @@ export class Agent extends Plain {
     for (let left = bytes; left > 0; left -= 1e6) this.#held[isKept ? this.#held.length : 0] = new Uint8Array(1e6);
   }
 
+  /** Has `bytes` in the JavaScript heap for one turn, which no sample sees. */
+  spike(bytes) {
+    return Array.from({ length: bytes / 1e6 }, () => new Array(1e6 / 8).fill(0.5)).length;
+  }
+
   /** Makes a chain of `count` more invocations. */
   async descend(count) {
     if (count > 0) await this.env.AGENT.getByName(`level ${count}`).descend(count - 1);

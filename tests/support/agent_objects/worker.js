@@ -9,6 +9,9 @@ import { nextTask } from "../../../target/client-package/dist/endpoint/time/yiel
 
 /** The memory of the latest wasm instance. */
 let memory;
+/** The largest such memory so far, in bytes. */
+let wasmBytesMax = 0;
+const updateWasmPeak = () => (wasmBytesMax = Math.max(wasmBytesMax, memory?.deref()?.buffer.byteLength ?? 0));
 const { instantiate } = WebAssembly;
 WebAssembly.instantiate = async (...args) => {
   const instance = await instantiate(...args);
@@ -30,6 +33,7 @@ Endpoint.prototype.close = async function () {
   const log = logOf(this.name);
   log.publishes += (await this.statistics().catch(() => undefined))?.publish ?? 0;
   log.wasmBytes = memory.deref()?.buffer.byteLength;
+  updateWasmPeak();
   return close.call(this);
 };
 
@@ -85,6 +89,11 @@ export class Agent extends ApprovalAgent {
 
   async #untilReleased() {
     while (!this.#log.isReleased) await scheduler.wait(50);
+  }
+
+  /** The most wasm memory that one opening of an agent has had, in bytes. */
+  wasmPeak() {
+    return updateWasmPeak();
   }
 
   /** Ends the handler of the text `stuck`. */
