@@ -17,7 +17,7 @@ pub fn seal_invitation(
 ) -> Option<Publication> {
     let secret = random_array(randomness);
     let ephemeral = x25519::public_key(&secret);
-    let shared = x25519::shared_secret(&secret, &receiver.public_key().x25519()?)?;
+    let shared = receiver.public_key().shared_secret(&secret)?;
     let cipher_key = cipher_key(&shared, &ephemeral, &receiver.public_key());
     let topic = invitation_topic::of(receiver.agent_id());
     let data = [&ephemeral[..], &encrypt(&cipher_key, &NONCE, &topic, content)].concat();

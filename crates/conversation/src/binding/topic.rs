@@ -5,7 +5,7 @@
 
 use std::fmt;
 
-use conclave_crypto::{AgentKey, base64url, x25519};
+use conclave_crypto::{AgentKey, base64url};
 use hkdf::Hkdf;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use sha2::Sha256;
@@ -29,9 +29,9 @@ impl ConversationSecret {
         let own = first_two
             .iter()
             .position(|card| card.public_key() == key.public_key())?;
-        let other = first_two[1 - own].public_key().x25519()?;
+        let other = first_two[1 - own].public_key();
         // This value opens every conversation with the same first two, so it must not leave this function.
-        let shared = x25519::shared_secret(&key.x25519_secret(), &other)?;
+        let shared = other.shared_secret(&key.x25519_secret())?;
         let info = separated("conversation-secret", &[membership.conversation_id().as_bytes()]);
         Some(Self(derive_key(&shared, &info)))
     }
