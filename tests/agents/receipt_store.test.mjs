@@ -117,6 +117,13 @@ describe("the receipt store", { timeout: 16 * SOON_MS }, () => {
     assert.deepEqual(await grown("statuses"), ["first approved", "second approved"]);
   });
 
+  test("an object whose requests are only in its values refuses to open as a plain one", async () => {
+    const older = callerOf("older");
+    await older("order", "user:nobody", "lamp");
+    assert.equal(await older("startPlainWithoutReceipts"), "wrong-store");
+    assert.deepEqual(await older("statuses"), ["lamp open"]);
+  });
+
   test("a receipt that the Registry could not date gets its date later", async () => {
     const clock = callerOf("clock");
     await deploy("clock", { isDatingRefused: true });

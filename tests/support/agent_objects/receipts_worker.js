@@ -37,6 +37,16 @@ export class Agent extends Plain {
     return plain.start().catch(({ code }) => code);
   }
 
+  /** The same for an object of a release that had no receipt store, and so has its requests only in the values. */
+  async startPlainWithoutReceipts() {
+    const { kv } = this.ctx.storage;
+    const version = kv.get("conclave.receipts");
+    kv.delete("conclave.receipts");
+    const result = await this.startPlain();
+    if (version !== undefined) kv.put("conclave.receipts", version);
+    return result;
+  }
+
   orderWithFile(to, key) {
     return this.requestApproval(to, { key, text: "Buy?", files: [new File(["an offer"], "offer.txt")] });
   }
