@@ -153,7 +153,7 @@ test("a blocked conversation keeps its request open until it is read, and no lat
 
 test("a device whose notices or posts fill its quota keeps the request open", async (t) => {
   const { logger, warned } = warnings();
-  const open = () => program(t, "small", { logger, quotaBytes: { known: 200_000 } });
+  const open = () => program(t, "small", { logger, quotaBytes: { known: 120_000 } });
   let shop = await open();
   let gita = await device(t, "gita");
   let hugo = await device(t, "hugo");

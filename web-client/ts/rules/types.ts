@@ -211,7 +211,7 @@ export interface Invitation {
 export interface Contact {
   readonly agent: AgentAddress;
   readonly standing: Exclude<Standing, "stranger">;
-  /** The estimated bytes of its posts and their signatures as text. They take fewer in this agent's store. */
+  /** The estimated bytes of its posts in the store. A program that `sleeps` counts about 9 KB for a short post. */
   readonly usedBytes: number;
   /** The bytes that its posts may take before they wait for `accept`. */
   readonly quotaBytes: number;

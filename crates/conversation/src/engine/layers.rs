@@ -35,7 +35,7 @@ const FOREIGN_TO_PROTOCOL: [&str; 8] = [
 ];
 
 /// The structs of the conversation's parts that only carry values, so that their fields may be visible.
-const PLAIN_VALUES: [&str; 4] = ["Dependency", "KeyedPost", "Link", "Page"];
+const PLAIN_VALUES: [&str; 5] = ["Dependency", "KeyedPost", "Link", "Page", "RecordBytes"];
 
 /// Lists the rules that a part of the conversation breaks. It must keep its state private, and leave signing and sending
 /// to the conversation.

@@ -1,9 +1,9 @@
 //! Tests the quotas of member 0's store.
 
 use conclave_conversation::engine::limits::QUOTA_GROWTH_DAYS;
-use conclave_conversation::engine::{Choice, Effect, Input, TimerId};
+use conclave_conversation::engine::{Choice, Effect, Ignored, Input, Policy, TimerId};
 use conclave_conversation::membership::Membership;
-use conclave_conversation::store::{Key, Read, Table};
+use conclave_conversation::store::{Key, Read, Snapshot, Table};
 use conclave_conversation::test_support::router_instance;
 
 use super::byhand::completed;
@@ -11,8 +11,14 @@ use super::scenario::{body, founded, inject};
 use super::strangers::begin;
 use super::world::World;
 
-/// Room for a few short posts.
+/// Room for a few short posts of a stranger.
 const SMALL: u64 = 40_000;
+
+/// The same for a known agent.
+const SMALL_KNOWN: u64 = 2_500;
+
+/// The same for a known agent that also begins a group of three.
+const SMALL_WITH_GROUP: u64 = 13_000;
 
 /// Posts until a post waits, and returns how many were certified.
 fn fill(world: &mut World, author: usize, membership: &Membership) -> usize {
@@ -28,7 +34,7 @@ fn know(world: &mut World, member: usize) {
 #[test]
 fn a_contacts_posts_wait_when_its_quota_is_used_up_and_both_sides_are_told() {
     let mut world = World::new(3);
-    world.set_policy(0, |policy| policy.contact_bytes = SMALL);
+    world.set_policy(0, |policy| policy.contact_bytes = SMALL_KNOWN);
     know(&mut world, 1);
     know(&mut world, 2);
     let pair = world.membership(&[0, 1]);
@@ -65,7 +71,7 @@ fn a_contacts_posts_wait_when_its_quota_is_used_up_and_both_sides_are_told() {
 #[test]
 fn a_quota_grows_each_day_so_that_it_ends_no_conversation_whose_owner_only_reads() {
     let mut world = World::new(2);
-    world.set_policy(0, |policy| policy.contact_bytes = SMALL);
+    world.set_policy(0, |policy| policy.contact_bytes = SMALL_KNOWN);
     know(&mut world, 1);
     let pair = world.everyone();
     let certified = fill(&mut world, 1, &pair);
@@ -79,7 +85,7 @@ fn a_quota_grows_each_day_so_that_it_ends_no_conversation_whose_owner_only_reads
 fn the_owners_questions_pay_for_their_answers_but_its_echoes_do_not() {
     for (questions, ends) in [(3, false), (1, true)] {
         let mut world = World::new(2);
-        world.set_policy(0, |policy| policy.contact_bytes = SMALL);
+        world.set_policy(0, |policy| policy.contact_bytes = SMALL_KNOWN);
         let pair = world.everyone();
         let has_ended = (0..12).any(|_| {
             world.restart(0);
@@ -129,7 +135,7 @@ fn the_post_that_uses_up_a_quota_also_stops_the_agents_other_conversations() {
     for is_known in [true, false] {
         let mut world = World::new(3);
         world.set_policy(0, |policy| {
-            (policy.contact_bytes, policy.beginner_bytes) = (2 * SMALL, 2 * SMALL)
+            (policy.contact_bytes, policy.beginner_bytes) = (SMALL_WITH_GROUP, 2 * SMALL)
         });
         if is_known {
             know(&mut world, 1);
@@ -243,27 +249,104 @@ fn a_quorum_of_strangers_cannot_fill_the_store_with_reanchors() {
     assert_eq!(world.members[0].store.snapshot().keys(Table::Anchors).count(), 3);
 }
 
+/// The bytes of all rows, without their keys.
+fn bytes_of(rows: &Snapshot) -> u64 {
+    let tables = Table::ALL.map(|table| rows.read(&Read::Prefix(table, Key::default())));
+    tables.iter().flatten().map(|(_, row)| row.len() as u64).sum()
+}
+
+/// The bytes that count against a known member's quota.
+fn used_bytes(world: &World, member: usize) -> u64 {
+    let id = world.members[member].id();
+    let mut contacts = world.engine(0).contacts();
+    contacts
+        .find(|view| view.card.agent_id() == id)
+        .unwrap()
+        .used_bytes
+}
+
 #[test]
-fn the_counted_bytes_exceed_the_stored_ones_and_are_within_a_third_of_the_unpacked_ones() {
+fn a_known_agents_post_counts_as_much_as_the_store_keeps() {
+    for (members, length, is_away) in [
+        (2, 100, false),
+        (2, 30_000, false),
+        (4, 100, false),
+        (4, 100, true),
+    ] {
+        let mut world = World::new(members);
+        know(&mut world, 1);
+        let everyone = world.everyone();
+        let sizes = |world: &World| [used_bytes(world, 1), bytes_of(&world.members[0].store.snapshot())];
+        assert!(world.post(1, &everyone, "first"));
+        let before = sizes(&world);
+        if is_away {
+            world.crash(0);
+        }
+        for _ in 0..4 {
+            world.post(1, &everyone, &"x".repeat(length));
+        }
+        world.restart(0);
+        world.settle();
+        assert_eq!(world.chain(0, &everyone).len(), 5);
+        let after = sizes(&world);
+        let [counted, stored] = [0, 1].map(|index| (after[index] - before[index]) / 4);
+        // The rest is for the row's key.
+        assert!(
+            (stored..stored + 150).contains(&counted),
+            "{members} members: {counted} for {stored}"
+        );
+        if length == 100 {
+            let posts_per_day = Policy::default().contact_bytes / QUOTA_GROWTH_DAYS / counted;
+            assert!(posts_per_day >= 2_000, "{posts_per_day}");
+        }
+    }
+}
+
+#[test]
+fn a_program_that_sleeps_counts_the_unpacked_bytes_within_a_third() {
     for (members, length) in [(2, 1), (2, 30_000), (5, 1)] {
         let mut world = World::new(members);
+        world.set_policy(0, |policy| policy.sleeps = true);
         know(&mut world, 1);
         for _ in 0..3 {
             assert!(world.post(1, &world.everyone(), &"x".repeat(length)));
         }
         let store = &world.members[0].store;
-        let [stored, unpacked] = [store.snapshot(), store.unfolded()].map(|rows| {
-            let tables = Table::ALL.map(|table| rows.read(&Read::Prefix(table, Key::default())));
-            tables
-                .iter()
-                .flatten()
-                .map(|(_, row)| row.len() as u64)
-                .sum::<u64>()
-        });
-        let counted = world.engine(0).contacts().next().unwrap().used_bytes;
+        let [stored, unpacked] = [store.snapshot(), store.unfolded()].map(|rows| bytes_of(&rows));
+        let counted = used_bytes(&world, 1);
         assert!(
             counted > stored && counted.abs_diff(unpacked) < unpacked / 3,
             "{members} members: {counted} for {stored} and {unpacked}"
         );
     }
+}
+
+#[test]
+fn a_strangers_short_posts_count_unpacked_because_each_start_verifies_them() {
+    let mut world = World::new(2);
+    world.set_policy(0, |policy| policy.beginner_bytes = SMALL);
+    let pair = world.everyone();
+    assert_eq!(fill(&mut world, 1, &pair), 4);
+}
+
+#[test]
+fn a_known_agent_in_a_friends_unanswered_group_has_its_own_quota_which_grows() {
+    let mut world = World::new(3);
+    world.set_policy(0, |policy| {
+        (policy.contact_bytes, policy.beginner_bytes) = (SMALL_WITH_GROUP, 1)
+    });
+    know(&mut world, 1);
+    know(&mut world, 2);
+    let everyone = world.everyone();
+    assert!(world.post(1, &everyone, "you both know me"));
+    assert!(world.post(2, &everyone, "we do"));
+    assert!(!world.members[0].ignored.contains(&Ignored::NoticeDropped));
+    let certified = 2 + fill(&mut world, 2, &everyone);
+    assert!(used_bytes(&world, 2) >= SMALL_WITH_GROUP);
+    world.pass(QUOTA_GROWTH_DAYS * 86_400_000);
+    assert_eq!(
+        world.chain(0, &everyone).len(),
+        certified + 1,
+        "the post that waited"
+    );
 }

@@ -1,5 +1,6 @@
 //! Tests that standings and quotas go by user. Member 0 is the owner who decides.
 
+use conclave_conversation::engine::limits::QUOTA_GROWTH_DAYS;
 use conclave_conversation::engine::{Accept, Choice, Ignored, PushReceiver, SendError, Standing};
 use conclave_conversation::test_support::Agent;
 use conclave_crypto::user::{UserId, device_name};
@@ -8,8 +9,11 @@ use conclave_crypto::{AgentCard, PrincipalId};
 use super::strangers::invite_as;
 use super::world::World;
 
-/// Room for a few short posts.
+/// Room for a few short posts of a stranger.
 const SMALL: u64 = 40_000;
+
+/// The same for a known user whose device begins a conversation.
+const SMALL_KNOWN: u64 = 10_000;
 
 fn principal(user: &str) -> PrincipalId {
     user.parse::<UserId>().expect("a user id").principal_id()
@@ -126,10 +130,9 @@ fn a_post_to_a_group_makes_us_read_the_direct_topic_of_a_known_users_other_devic
 fn a_new_device_does_not_renew_a_quota() {
     for is_known in [true, false] {
         let mut world = world_of(&["owner", "eve", "eve", "dana"]);
-        world.set_policy(0, |policy| {
-            (policy.contact_bytes, policy.beginner_bytes) = (SMALL, SMALL)
-        });
+        world.set_policy(0, |policy| policy.beginner_bytes = SMALL);
         if is_known {
+            world.set_policy(0, |policy| policy.contact_bytes = SMALL_KNOWN);
             world.choose(0, Choice::Know(card(&world, 1)));
         }
         assert!(fill(&mut world, 1) > 1);
@@ -141,6 +144,19 @@ fn a_new_device_does_not_renew_a_quota() {
         world.restart(0);
         assert!(post_to_owner(&mut world, 1));
     }
+}
+
+#[test]
+fn the_quota_of_the_own_user_grows_too() {
+    let mut world = world_of(&["dana", "dana"]);
+    world.set_policy(0, |policy| policy.contact_bytes = SMALL_KNOWN);
+    let certified = fill(&mut world, 1);
+    world.pass(QUOTA_GROWTH_DAYS * 86_400_000);
+    assert_eq!(
+        world.chain(0, &world.everyone()).len(),
+        certified + 1,
+        "the post that waited"
+    );
 }
 
 #[test]

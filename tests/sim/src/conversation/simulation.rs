@@ -357,7 +357,7 @@ fn build(
     let mut policy = Policy::default();
     if !are_friends && !is_steady && is_online && options.draws(Scenario::Owners, &random) {
         policy.accept = Accept::Nobody;
-        policy.contact_bytes = random.between(1, 30_000);
+        policy.contact_bytes = random.between(1, 3_000);
     }
     let history = History {
         are_friends,

@@ -147,6 +147,7 @@ export interface InvitationOptions {
    * The bytes of the store that other agents' posts may take. The defaults are 64 MiB for each `known` agent, 4 MiB for each
    * `stranger`, and 64 MiB for `allStrangers` together. The last grows by an eighth of its value each day. Strangers' first posts
    * that are not finished may take as much again. A known agent's quota also grows each day, and with your own posts to it.
+   * A short post counts as about 9 KB if it is a stranger's, or if this program `sleeps`.
    */
   readonly quotaBytes?: { readonly known?: number; readonly stranger?: number; readonly allStrangers?: number };
   /**

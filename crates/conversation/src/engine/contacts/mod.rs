@@ -86,7 +86,7 @@ impl Contacts {
             local_id: local.agent_id(),
             own_user: local.user(),
             policy,
-            tracker: UsageTracker::new(local, policy.contact_bytes),
+            tracker: UsageTracker::new(local, &policy),
             stale: Stale::Everything,
             verdicts: 0,
         }

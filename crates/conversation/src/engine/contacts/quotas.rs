@@ -11,14 +11,15 @@ use crate::engine::io::limits::{GREETING_BYTES_MAX, NEWCOMER_BYTES_MAX, NOTICE_B
 use crate::engine::io::timing::DAY_MS;
 use crate::engine::io::{Accept, Ignored, Policy};
 use crate::engine::notices::Notices;
-use crate::engine::protocol::{Conversation, record_bytes};
+use crate::engine::protocol::{Conversation, RecordBytes};
 use crate::engine::topics::{Topics, Verdict, Watched};
 use crate::membership::Membership;
 use crate::store::rows::Consent;
 use crate::values::{CONTENT_BYTES_MAX, ConversationId, MEMBERS_MAX, PostIntent};
 
 /// The bytes of the longest first post of the largest group.
-const POST_BYTES_MAX: u64 = foundation_bytes(MEMBERS_MAX, 0) + record_bytes(CONTENT_BYTES_MAX, MEMBERS_MAX);
+const POST_BYTES_MAX: u64 =
+    foundation_bytes(MEMBERS_MAX, 0) + RecordBytes::of(CONTENT_BYTES_MAX, MEMBERS_MAX).unpacked;
 
 /// All that one conversation's growth can change about the verdicts on other conversations.
 #[derive(Debug, PartialEq, Eq)]
@@ -163,7 +164,7 @@ impl<'a> Quotas<'a> {
         }
         let members = watched.membership().len();
         let foundation = conversation.map_or(foundation_bytes(members, 0), |_| 0);
-        let bytes = foundation + record_bytes(post.content.encode().len(), members);
+        let bytes = foundation + RecordBytes::of(post.content.encode().len(), members).unpacked;
         (!self.has_room(watched, conversation, bytes)).then_some(bytes)
     }
 
@@ -224,7 +225,9 @@ impl<'a> Quotas<'a> {
         let fits = |used_bytes: u64| own_bytes <= self.allowance(used_bytes + more_bytes);
         let moving_bytes = match conversation {
             Some(begun) if begun.has_begun() => return fits(strangers.begun_bytes),
-            Some(unfinished) => member_bytes(watched, unfinished).map(|(_, bytes)| bytes).sum(),
+            Some(unfinished) => member_bytes(watched, unfinished)
+                .map(|(_, bytes)| bytes.unpacked)
+                .sum(),
             None => 0,
         };
         fits(strangers.begun_bytes + moving_bytes) && (more_bytes == 0 || fits(strangers.unfinished_bytes))
@@ -245,12 +248,12 @@ impl<'a> Quotas<'a> {
         }
     }
 
-    /// The stored bytes of strangers' certified posts in one conversation.
+    /// The unpacked bytes of strangers' certified posts in one conversation.
     fn strangers_bytes_in(&self, conversation: &Conversation) -> u64 {
         conversation
             .certified_bytes()
             .filter(|(author, _)| self.tracker.usage(author).standing != Standing::Known)
-            .map(|(_, bytes)| bytes)
+            .map(|(_, bytes)| bytes.unpacked)
             .sum()
     }
 }

@@ -9,9 +9,10 @@ use conclave_crypto::{AgentCard, AgentId, PrincipalId};
 use litemap::LiteMap;
 
 use super::parties::{Parties, Party};
+use crate::engine::io::Policy;
 use crate::engine::io::limits::{OWN_BYTES_PER_EARNED_BYTE, QUOTA_GROWTH_DAYS};
 use crate::engine::io::timing::DAY_MS;
-use crate::engine::protocol::{Conversation, Conversations};
+use crate::engine::protocol::{Conversation, Conversations, RecordBytes};
 use crate::engine::topics::{Topics, Watched};
 use crate::membership::Membership;
 use crate::store::rows::{Consent, UsageRow};
@@ -28,11 +29,15 @@ pub(super) const fn foundation_bytes(members: usize, reanchors: u64) -> u64 {
 pub(super) fn member_bytes(
     watched: &Watched,
     conversation: &Conversation,
-) -> impl Iterator<Item = (AgentId, u64)> {
-    let foundation = foundation_bytes(conversation.membership().len(), conversation.reanchors());
+) -> impl Iterator<Item = (AgentId, RecordBytes)> {
+    let bytes = foundation_bytes(conversation.membership().len(), conversation.reanchors());
+    let foundation = RecordBytes {
+        packed: bytes,
+        unpacked: bytes,
+    };
     let posts = conversation.certified_bytes().chain(conversation.locked_bytes());
     std::iter::once((watched.row().beginner_agent_id, foundation))
-        .chain(posts.filter(|(_, bytes)| *bytes > 0))
+        .chain(posts.filter(|(_, bytes)| bytes.packed > 0))
 }
 
 /// The bytes of all strangers' conversations.
@@ -66,8 +71,8 @@ pub(super) struct Usage {
     pub(super) used_bytes: u64,
     /// The value of `used_bytes` at which a contact's posts wait.
     pub(super) quota_bytes: u64,
-    /// Bytes of the posts in the unanswered conversations that this agent began, except for a contact's own. They are
-    /// counted apart, so that a stranger in a friend's group cannot use up the friend's quota.
+    /// Unpacked bytes of the posts that have no quota of their own, in the unanswered conversations that this agent began. They
+    /// are counted apart, so that a stranger in a friend's group cannot use up the friend's quota.
     pub(super) unanswered_bytes: u64,
 }
 
@@ -87,6 +92,8 @@ pub(super) struct UsageTracker {
     own_user: Option<PrincipalId>,
     /// A contact's first quota.
     contact_bytes: u64,
+    /// Whether the agent is a program that sleeps.
+    sleeps: bool,
     /// The days since the clock's start. The contacts' quotas grow with it.
     today: u64,
     parties: Parties,
@@ -100,11 +107,12 @@ pub(super) struct UsageTracker {
 }
 
 impl UsageTracker {
-    pub(super) fn new(local: &AgentCard, contact_bytes: u64) -> Self {
+    pub(super) fn new(local: &AgentCard, policy: &Policy) -> Self {
         UsageTracker {
             local_id: local.agent_id(),
             own_user: local.user(),
-            contact_bytes,
+            contact_bytes: policy.contact_bytes,
+            sleeps: policy.sleeps,
             today: 0,
             parties: Parties::default(),
             totals: LiteMap::new(),
@@ -139,10 +147,9 @@ impl UsageTracker {
     /// A block of any of a party's agents counts. A contact's quota is `contact_bytes` more than the owner last agreed to. It
     /// grows each day, and with the owner's own posts.
     pub(super) fn usage_from(&self, row: &UsageRow) -> Usage {
-        let is_own = self.own_user.is_some() && row.party == self.own_user.map(Party::User);
         let standing = match row.since_ms {
             _ if !row.blocked.is_empty() => Standing::Blocked,
-            None if !is_own => Standing::Stranger,
+            None if !self.is_own_user(row.party) => Standing::Stranger,
             _ => Standing::Known,
         };
         let days = row
@@ -165,6 +172,18 @@ impl UsageTracker {
             quota_bytes: granted.into_iter().fold(0, u64::saturating_add),
             unanswered_bytes: row.unanswered_bytes,
         }
+    }
+
+    fn is_own_user(&self, party: Option<Party>) -> bool {
+        self.own_user.is_some() && party == self.own_user.map(Party::User)
+    }
+
+    /// The bytes that count in an agent's own quota: those that the store keeps.
+    ///
+    /// A program that sleeps counts the unpacked ones, as every agent does for strangers. It comes to know everybody that it
+    /// answers, and must load a conversation again at each wake, so its limit is time and memory rather than space.
+    fn own_bytes(&self, bytes: RecordBytes) -> u64 {
+        if self.sleeps { bytes.unpacked } else { bytes.packed }
     }
 
     pub(super) fn has_posted(&self, agent: &AgentId) -> bool {
@@ -193,11 +212,12 @@ impl UsageTracker {
         cards.find(is_blocked).map(AgentCard::agent_id)
     }
 
-    /// Whether an author's posts in this conversation count against a quota of its own. Until the owner accepts it, the
-    /// beginner pays for all posts. Otherwise a stranger could make a contact reply until that one's quota is used up.
+    /// Whether an author's posts in this conversation count against a quota of its own. Until the owner accepts it, both
+    /// the author and the beginner must be known. Otherwise a stranger could make a contact reply until that one's quota is
+    /// used up.
     pub(super) fn has_own_quota(&self, author: &AgentId, watched: &Watched) -> bool {
-        let is_beginner = self.party(author) == self.party(&watched.row().beginner_agent_id);
-        watched.row().consent.is_decided() || (is_beginner && self.usage(author).standing == Standing::Known)
+        let is_known = |agent| self.usage(agent).standing == Standing::Known;
+        watched.row().consent.is_decided() || (is_known(&watched.row().beginner_agent_id) && is_known(author))
     }
 
     pub(super) fn is_strangers(&self, watched: &Watched) -> bool {
@@ -277,15 +297,22 @@ impl UsageTracker {
             .certified_bytes()
             .find(|(author, _)| *author == self.local_id);
         if let (Some(peer), Some((_, bytes))) = (watched.peer(&self.local_id), own) {
-            charge_of(&mut charges, Some(Party::of(peer))).earned_bytes = bytes / OWN_BYTES_PER_EARNED_BYTE;
+            charge_of(&mut charges, Some(Party::of(peer))).earned_bytes =
+                self.own_bytes(bytes) / OWN_BYTES_PER_EARNED_BYTE;
         }
         for (author, bytes) in
             member_bytes(watched, conversation).filter(|(author, _)| *author != self.local_id)
         {
             if self.has_own_quota(&author, watched) {
-                charge_of(&mut charges, Some(self.party(&author))).used_bytes += bytes;
+                let charge = charge_of(&mut charges, Some(self.party(&author)));
+                charge.used_bytes += self.own_bytes(bytes);
+                // The own user is known without a choice, and its quota must grow too.
+                if self.is_own_user(charge.party) {
+                    charge.since_ms = Some(row.created_ms);
+                }
                 continue;
             }
+            let bytes = bytes.unpacked;
             charge_of(&mut charges, Some(self.party(&row.beginner_agent_id))).unanswered_bytes += bytes;
             if self.is_strangers(watched) {
                 let strangers = charge_of(&mut charges, None);

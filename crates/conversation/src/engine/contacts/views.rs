@@ -45,7 +45,7 @@ pub struct ContactView<'a> {
     pub card: &'a AgentCard,
     /// Whether it is known or blocked.
     pub standing: Standing,
-    /// The estimated bytes of its posts before they are packed. They take fewer in the store.
+    /// The estimated bytes of its posts in the store. A program that sleeps counts them before they are packed.
     pub used_bytes: u64,
     /// The value of `used_bytes` at which its posts wait for the owner, or for the quota to grow.
     pub quota_bytes: u64,

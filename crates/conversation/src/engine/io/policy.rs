@@ -16,6 +16,9 @@ pub enum Accept {
 ///
 /// The quota of all strangers is checked before a post is signed. An agent's own quota is checked between two posts, so
 /// each conversation can exceed it by one post.
+///
+/// A known agent's posts count with the bytes that the store keeps. Strangers' posts, and all posts at a program that
+/// [sleeps](Self::sleeps), count with their unpacked bytes: about 9 KB for a short post between two.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Policy {
     /// Which invitations are accepted automatically.

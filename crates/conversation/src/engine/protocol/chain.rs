@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use conclave_crypto::{AgentId, RouterInstanceId};
 
+use super::record_bytes::RecordBytes;
 use crate::membership::Membership;
 use crate::store::rows::RecordFacts;
 use crate::values::{ActionCore, AnchorHash, PostId, ReanchorBody, RecordHash, RouterAnchor};
@@ -33,8 +34,8 @@ pub(crate) struct Chain {
     /// Never empty. The last one is the current anchor.
     anchors: Vec<VerifiedRouterAnchor>,
     posts: BTreeMap<(AgentId, PostId), CertifiedPost>,
-    /// The estimated unpacked bytes of each member's posts, in the membership's order.
-    stored_bytes: Vec<u64>,
+    /// The estimated bytes of each member's posts, in the membership's order.
+    stored_bytes: Vec<RecordBytes>,
 }
 
 impl Chain {
@@ -44,7 +45,7 @@ impl Chain {
             ordinals: BTreeMap::new(),
             anchors: vec![genesis],
             posts: BTreeMap::new(),
-            stored_bytes: vec![0; membership.len()],
+            stored_bytes: vec![RecordBytes::default(); membership.len()],
         }
     }
 
@@ -72,7 +73,7 @@ impl Chain {
             CertifiedPost { intent, ordinal },
         );
         if let Some(index) = membership.index_of(&facts.author_agent_id) {
-            self.stored_bytes[index] += record_bytes(facts.content_bytes as usize, membership.len());
+            self.stored_bytes[index] += RecordBytes::of(facts.content_bytes as usize, membership.len());
         }
     }
 
@@ -134,8 +135,8 @@ impl Chain {
         posts.map(|(_, post_id)| *post_id)
     }
 
-    /// The estimated unpacked bytes of each member's posts, in the membership's order.
-    pub(super) fn stored_bytes(&self) -> &[u64] {
+    /// The estimated bytes of each member's posts, in the membership's order.
+    pub(super) fn stored_bytes(&self) -> &[RecordBytes] {
         &self.stored_bytes
     }
 
@@ -248,10 +249,4 @@ pub(super) fn facts_of(action: &ActionCore, record_hash: RecordHash, anchor_hash
         content_bytes: post.content.encode().len() as u32,
         send_key: None,
     }
-}
-
-/// Estimates the bytes of a record before it is packed: three copies of its post, and a signature and a vote of each member.
-/// Packing saves space, but not the time to verify the record at each start, so the limits count these bytes.
-pub(crate) const fn record_bytes(content_bytes: usize, members: usize) -> u64 {
-    3_500 + 3 * content_bytes as u64 + 2_600 * members as u64
 }

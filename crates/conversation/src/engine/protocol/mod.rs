@@ -29,6 +29,7 @@ mod deliveries;
 mod durability;
 mod early;
 mod heads;
+mod record_bytes;
 mod recovery;
 mod resend_state;
 mod stall;
@@ -36,9 +37,10 @@ pub(crate) mod stored;
 mod voting;
 
 pub(crate) use authoring::Dependency;
-pub(crate) use chain::{Chain, Next, record_bytes};
+pub(crate) use chain::{Chain, Next};
 pub(crate) use conversation::{
     Conversation, Conversations, Fact, Numbers, OwnPostIds, Shared, TopicFacts, proves_other_use, sealable,
 };
 pub use conversation::{ConversationView, LockedPost};
 pub(crate) use deliveries::Deliveries;
+pub(crate) use record_bytes::RecordBytes;

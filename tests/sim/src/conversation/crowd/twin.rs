@@ -3,10 +3,10 @@
 use std::collections::VecDeque;
 
 use conclave_conversation::{
-    engine::{ContactView, Context, Delivered, Effect, Engine, Feed, Input, Step},
+    engine::{ContactView, Context, Delivered, Effect, Engine, Feed, Input, Standing, Step},
     store::{
         Transition,
-        rows::{OutboundRow, Party, SummaryRow},
+        rows::{OutboundRow, Party, SummaryRow, UsageRow},
     },
     values::ConversationId,
 };
@@ -53,9 +53,15 @@ impl World {
         }
         let Some((twin, _)) = self.open_twin() else { return };
         let (lazy, summaries, mut pairs) = (self.lazy_engine(), self.summaries(), Vec::new());
-        // An entry keeps its charges until its next load, even if its beginner has become known or blocked.
+        // An entry keeps its charges until its next load, even if its beginner has become known or blocked. In a known
+        // agent's group, the same goes for each author.
+        let is_of_known = |charge: &UsageRow| {
+            let mut known = twin.contacts().filter(|view| view.standing == Standing::Known);
+            charge.unanswered_bytes == 0 && known.any(|view| Some(Party::of(view.card)) == charge.party)
+        };
         let is_booked = |row: &SummaryRow| {
             row.payer.is_none() == twin.is_strangers(Feed::Conversation(row.conversation_id))
+                && (row.payer.is_none() || row.peer.is_some() || row.charges.iter().all(is_of_known))
         };
         let are_booked = summaries.iter().all(is_booked);
         for known in &self.history.conversations {

@@ -9,6 +9,7 @@ use crate::engine::io::{ConversationStatus, RequestId, SendKey};
 use crate::engine::protocol::Chain;
 use crate::engine::protocol::authoring::KeyedPost;
 use crate::engine::protocol::durability::ActionProgress;
+use crate::engine::protocol::record_bytes::RecordBytes;
 use crate::engine::protocol::recovery::Run;
 use crate::membership::Membership;
 use crate::values::{PostId, PostIntent, PostIntentHash, RecordCore, RecordHash};
@@ -151,14 +152,14 @@ impl Conversation {
         self.missing(self.voting.locked().map(ActionProgress::signatures))
     }
 
-    /// Each member, with the estimated unpacked bytes of its certified posts.
-    pub(crate) fn certified_bytes(&self) -> impl Iterator<Item = (AgentId, u64)> {
+    /// Each member, with the estimated bytes of its certified posts.
+    pub(crate) fn certified_bytes(&self) -> impl Iterator<Item = (AgentId, RecordBytes)> {
         let members = self.membership.cards().iter().map(AgentCard::agent_id);
         members.zip(self.chain.stored_bytes().iter().copied())
     }
 
     /// The locked post's author, with the estimated bytes that the post will take.
-    pub(crate) fn locked_bytes(&self) -> Option<(AgentId, u64)> {
+    pub(crate) fn locked_bytes(&self) -> Option<(AgentId, RecordBytes)> {
         let locked = self.voting.locked()?;
         Some((
             *locked.record().author(),

@@ -10,7 +10,7 @@
 mod recent;
 mod rows;
 
-use super::chain::record_bytes;
+use super::record_bytes::RecordBytes;
 use crate::certificates::{CertificateRule, Merge, SignerMap, Subject, VerifiedEvidence};
 use crate::engine::io::text::canonical;
 use crate::engine::io::{Effect, Ignored, Stage, StepBuilder};
@@ -209,8 +209,8 @@ impl ActionProgress {
     }
 
     /// Estimates the bytes of the record before it is packed.
-    pub(crate) fn record_bytes(&self, members: usize) -> u64 {
-        record_bytes(self.content_bytes, members)
+    pub(crate) fn record_bytes(&self, members: usize) -> RecordBytes {
+        RecordBytes::of(self.content_bytes, members)
     }
 
     /// Reports that the post reached `stage`.
