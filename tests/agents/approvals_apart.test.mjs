@@ -6,6 +6,7 @@ import {
   approvals,
   findApproval,
   requestApproval,
+  startApprovals,
   submitApproval,
   withdrawApproval,
 } from "../../target/approvals-package/dist/index.js";
@@ -213,4 +214,27 @@ test("a device that only decides neither looks up nor stores a stranger who writ
   await laptop.settled({ quietMs: 0 });
   assert.equal(lookUp.mock.callCount(), 0);
   assert.doesNotMatch(JSON.stringify(await laptop.values.list("users/")), /mallory/);
+});
+
+test("an asker with an open request looks up no stranger who writes to it, but finds the addressee's first device after a restart", async (t) => {
+  const link = await ownLink(t);
+  const first = await program(t, "wary", { url: link.url });
+  await submitApproval(first, "user:nora", ORDER);
+  await leave(first);
+  const shop = await program(t, "wary", { url: link.url });
+  startApprovals(shop);
+  const stranger = await device(t, "oscar");
+  await shop.settled({ quietMs: 0 });
+  const lookups = () => link.calls.filter((call) => call.includes("Lookup"));
+  const before = lookups();
+  await stranger.send(shop.address, helloContent(Date.now()));
+  await until("the hello is handled", async () => {
+    const isThere = (await shop.conversations()).some(({ posts }) => posts > 0);
+    return isThere && (await shop.inbox().next()).done;
+  });
+  await shop.settled({ quietMs: 0 });
+  assert.deepEqual(lookups(), before);
+  assert.doesNotMatch(JSON.stringify(await shop.values.list("users/")), /oscar/);
+  await requestOn(await device(t, "nora"), shop);
+  assert.ok(lookups().length > before.length);
 });

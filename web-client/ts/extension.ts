@@ -29,11 +29,11 @@ export type { Bytes } from "./rules/util/bytes.js";
 export { bytesOf, labelOf } from "./rules/content/file_label.js";
 
 // Addresses, users and their devices.
-export { idOf, isAgent, isAgentName, isUser, isUserId, partyOf } from "./rules/addresses.js";
+export { idOf, isAgent, isAgentName, isUser, isUserId, looksLikeDevice, partyOf } from "./rules/addresses.js";
 export { type Directory, type FoundDevices, userOfKey } from "./app/users/directory.js";
 export { checkDevice } from "./app/users/rules/judgement.js";
 export { LIST_AGE_MS_MAX, type ListedDevice } from "./rules/users/device_list.js";
-export { isDevice, isDeviceOf } from "./rules/users/principal.js";
+export { isDevice, isDeviceOf, principalOf } from "./rules/users/principal.js";
 
 // The form of an approval's statements, and what their signatures cover.
 export {

@@ -159,13 +159,23 @@ impl Handle {
 
     /// Pins the card of the agent at `address`. Returns its user's principal, an empty text if it is no device, or `None`
     /// if the Registry has no such card.
+    ///
+    /// A device's name is made from its id, so no other card can have it. A device that has begun the direct conversation
+    /// therefore causes no lookup.
     pub async fn principal(&self, address: String) -> Result<Option<String>, Failure> {
         let name = address
             .strip_prefix("agent:")
             .ok_or_else(|| Failure::new(Code::InvalidAddress, "an agent's address is `agent:NAME`"))?
             .parse::<AgentName>()
             .map_err(|error| Failure::new(Code::InvalidAddress, error))?;
-        let card = self.registry.card_named(&name).await;
+        let mut loaded = None;
+        if matches!(self.registry.is_pinned(&name), Ok(false)) {
+            let found = self.with_driver(move |driver| driver.loaded_membership(&address).cloned());
+            loaded = found.await?;
+        }
+        let member = loaded.as_ref().and_then(|loaded| loaded.card_named(&name));
+        let device = member.filter(|card| card.user().is_some());
+        let card = self.registry.card_named_or(&name, device).await;
         let card = card.map_err(|error| registry_failure(&error))?;
         Ok(card.map(|card| card.user().map(|user| user.to_string()).unwrap_or_default()))
     }

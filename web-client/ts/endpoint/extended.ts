@@ -29,6 +29,8 @@ export interface EndpointInternals {
   /** `undefined` unless the endpoint loads its conversations lazily, as in a Durable Object. */
   readonly conversationCache: object | undefined;
   readonly userRegistry: {
+    /** The hash of the user's id in an agent's verified card; empty if the agent is no device. */
+    principalOf(agent: AgentAddress): Promise<string>;
     /** Waits until the Registry knows that this device is open, and returns its user's devices at that time. */
     reportedOpen(signal: AbortSignal): Promise<readonly ListedDevice[]>;
     /** Asks the Registry now whether an agent is suspended or unknown. */

@@ -19,11 +19,13 @@ import {
   isAgent,
   KeyedQueue,
   LIST_AGE_MS_MAX,
+  looksLikeDevice,
   type PostWriter,
   userOfKey,
 } from "@conclave/client/extension";
 import { DueTimer } from "../tables/due_timer.js";
 import { firstTime, scan } from "../tables/table.js";
+import { Addressees } from "./addressees.js";
 import type { OutboxParts } from "./device_queue.js";
 import { FanOut, type Lookup } from "./fan_out.js";
 import { boxOf, OUTBOX_PREFIX, OutboxStore } from "./outbox_store.js";
@@ -59,6 +61,7 @@ export class Outbox {
   readonly #directory: Directory;
   readonly #writer: PostWriter;
   readonly #store: OutboxStore;
+  readonly #addressees: Addressees;
   readonly #fanOut: FanOut;
   readonly #sender: Sender;
   readonly #timer: DueTimer;
@@ -78,6 +81,7 @@ export class Outbox {
     this.#directory = directory;
     this.#writer = writer;
     this.#store = new OutboxStore(endpoint);
+    this.#addressees = new Addressees(this.#store);
     this.#fanOut = new FanOut(endpoint, directory, this.#store, parts.limits);
     this.#sender = new Sender(parts, this.#store);
     this.#timer = new DueTimer(endpoint, [INDEX.due, INDEX.review], (target) => this.#runDue(target));
@@ -167,7 +171,10 @@ export class Outbox {
     if (event.kind === "connection" && event.state === "online") this.#resume(ENDED_BY.connection);
     if (event.kind === "contacts" || (event.kind === "quota" && event.usedUpBy === null))
       this.#resume(ENDED_BY.contacts);
-    if (event.kind === "missed") this.#resume(ENDED_BY.missed);
+    if (event.kind === "missed") {
+      this.#addressees.invalidate();
+      this.#resume(ENDED_BY.missed);
+    }
     if (event.kind === "missed" || (event.kind === "value" && event.key.startsWith(OUTBOX_PREFIX)))
       this.#timer.update();
     const user = event.kind === "value" ? userOfKey(event.key) : undefined;
@@ -191,12 +198,17 @@ export class Outbox {
   }
 
   /**
-   * Looks a device's user up only while the outbox has an entry. A later entry makes its own lookup. On a page that only decides, a
-   * stranger's post would otherwise store her devices, and `settled` and a sign-out would wait for that lookup.
+   * Looks a device's user up only if an entry may wait for that user. A later entry makes its own lookup. A stranger's post would
+   * otherwise store her devices, and `settled` and a sign-out would wait for that lookup.
    */
   async #userToServe(device: AgentAddress): Promise<UserAddress | undefined> {
+    const { conversationCache, userRegistry } = this.#endpoint;
     const stored = await this.#directory.storedUserOf(device);
-    return stored !== undefined || (await this.#store.isEmpty()) ? stored : this.#directory.userOf(device);
+    if (stored !== undefined || !looksLikeDevice(device) || (await this.#store.isEmpty())) return stored;
+    // A Durable Object looks every sender up for `onMessage`, and must not read all its entries at a wake.
+    const mayWait =
+      conversationCache !== undefined || (await this.#addressees.has(await userRegistry.principalOf(device)));
+    return mayWait ? this.#directory.userOf(device) : undefined;
   }
 
   async #heardFrom(user: UserAddress, device: AgentAddress, since: number): Promise<void> {
@@ -237,6 +249,7 @@ export class Outbox {
 
   /** Runs both stages. */
   async #deliver(to: Party, { since, heard }: Lookup): Promise<unknown> {
+    this.#addressees.add(to);
     const other = this.#wanted.get(to) ?? STORED;
     this.#wanted.set(to, { since: Math.max(since, other.since), heard: [...new Set([...heard, ...other.heard])] });
     const lookupError = await this.#lookups.join(to, () => {
