@@ -353,7 +353,7 @@ fn notices_stop_at_their_authors_quota_and_the_posts_show_when_they_are_proposed
             world.choose(1, Choice::Accept(pair.clone()));
         }
         world.set_policy(1, |policy| {
-            (policy.contact_bytes, policy.beginner_bytes) = (200_000, 200_000)
+            (policy.contact_bytes, policy.beginner_bytes) = (100_000, 200_000)
         });
         let texts: Vec<String> = (0..12).map(|number| format!("{number:010000}")).collect();
         let texts: Vec<&str> = texts.iter().map(String::as_str).collect();

@@ -195,7 +195,14 @@ impl<'a> Quotas<'a> {
             return false;
         }
         if self.tracker.has_own_quota(&author, watched) {
-            return usage.used_bytes + party_bytes <= usage.quota_bytes;
+            // A notice must count no more than its record will. Otherwise certifying it would make room, and hide that a
+            // later one was dropped.
+            let counted_bytes = if self.policy.sleeps {
+                party_bytes
+            } else {
+                party_bytes / 2
+            };
+            return usage.used_bytes + counted_bytes <= usage.quota_bytes;
         }
         let (beginner, strangers) = (watched.row().beginner_agent_id, self.tracker.strangers());
         let mut own_bytes = self.tracker.usage(&beginner).unanswered_bytes + bytes;

@@ -29,7 +29,7 @@ pub enum ReadState {
     Blocked,
     /// The conversation is not read until a quota has room, or the owner accepts it.
     OverQuota,
-    /// The member's open notices leave no room for another, so a later one may have been dropped.
+    /// The member's quota has no room for another notice, so one may have been dropped.
     NoticesFull,
 }
 
@@ -47,7 +47,8 @@ impl Engine {
         let is_at_head =
             !self.is_behind(watched) && self.reading(Feed::Conversation(*id)).is_some_and(is_read_to_head);
         let is_full = watched.peer(&self.shared.local_id()).is_some_and(|peer| {
-            self.notices.count(id, peer.agent_id()) > 0
+            // Packed records take only the room of their notices, so the quota can be nearly full when none is open.
+            (self.notices.count(id, peer.agent_id()) > 0 || !self.shared.local().policy.sleeps)
                 && !self.has_room_for_notice(id, peer.agent_id(), NOTICE_BYTES_MAX, now_ms)
         });
         match watched.verdict() {
