@@ -9,6 +9,8 @@ import type { Credential } from "../transport/credential.js";
 import type { HttpOptions } from "../transport/http_options.js";
 import {
   ClientEnvelopeSchema,
+  type DescMessage,
+  type MessageInitShape,
   GetInboxIdsRequest_RequestSchema as IdentifierSchema,
   IdentifierKind,
   VerifySmartContractWalletSignaturesRequest_SignatureSchema as WalletSignatureSchema,
@@ -19,7 +21,7 @@ import { describeError } from "../../rules/util/foreign_error.js";
 import { bindMembers } from "../../rules/util/proxy.js";
 import { call, groups, type Rpc, TOPIC_BYTES_MAX } from "./calls.js";
 import { configurationOf } from "./configuration.js";
-import { cursorToWire, encodeEnvelope, topicToWire } from "./envelopes.js";
+import { cursorToWire, envelopeToWire, topicToWire } from "./envelopes.js";
 import { backendError, publishError } from "./failure.js";
 import { checkOptions } from "./options.js";
 import { Query, type QueryOptions } from "./query.js";
@@ -39,7 +41,7 @@ import type {
   WalletSignature,
   WalletVerdict,
 } from "./types.js";
-import { decode, encode, numberOf } from "../transport/wire.js";
+import { numberOf, type Sized, sized } from "../transport/wire.js";
 
 /** The default timeout for one attempt of a call. */
 const TIMEOUT_MS = 30_000;
@@ -134,7 +136,7 @@ export class Backend {
    */
   async publish(envelopes: readonly Envelope[], options: CallOptions = {}): Promise<readonly EnvelopeMeta[]> {
     checkOptions.publish(options);
-    const request = { envelopes: this.#encodePublish(envelopes).map((bytes) => decode(ClientEnvelopeSchema, bytes)) };
+    const request = { envelopes: this.#encodePublish(envelopes).map(({ message }) => message) };
     try {
       const metas = await this.#call(PUBLISH, request, options);
       if (metas.length === envelopes.length) return metas;
@@ -251,11 +253,9 @@ export class Backend {
     checkOptions.call(options);
     const { maxLookupIdentifiers } = this.configuration.limits;
     const write = ({ identifier, kind }: Identifier) =>
-      encode(IdentifierSchema, { identifier, identifierKind: numberOf(IdentifierKind, kind) });
+      sized(IdentifierSchema, { identifier, identifierKind: numberOf(IdentifierKind, kind) });
     const entries = encodeAll("identifiers", write, ["identifier", "kind"], identifiers, invalid);
-    return this.#inGroups(GET_INBOX_IDS, entries, maxLookupIdentifiers, options, (group) => ({
-      requests: group.map((bytes) => decode(IdentifierSchema, bytes)),
-    }));
+    return this.#inGroups(GET_INBOX_IDS, entries, maxLookupIdentifiers, options, (requests) => ({ requests }));
   }
 
   /**
@@ -270,11 +270,9 @@ export class Backend {
   ): Promise<readonly WalletVerdict[]> {
     checkOptions.call(options);
     const { maxScwSignatures } = this.configuration.limits;
-    const write = (signature: WalletSignature) => encode(WalletSignatureSchema, signature);
+    const write = (signature: WalletSignature) => sized(WalletSignatureSchema, signature);
     const entries = encodeAll("signatures", write, ["accountId", "hash", "signature"], signatures, invalid);
-    return this.#inGroups(VERIFY, entries, maxScwSignatures, options, (group) => ({
-      signatures: group.map((bytes) => decode(WalletSignatureSchema, bytes)),
-    }));
+    return this.#inGroups(VERIFY, entries, maxScwSignatures, options, (group) => ({ signatures: group }));
   }
 
   /** Returns the number of calls of each RPC, counted over all users of this connection. */
@@ -311,18 +309,19 @@ export class Backend {
   }
 
   /** Calls an RPC in batches. The RPC must answer each entry of its request at the same index. */
-  async #inGroups<Request, Answer>(
+  async #inGroups<Schema extends DescMessage, Request, Answer>(
     rpc: Rpc<Request, Answer[]>,
-    entries: readonly Uint8Array[],
+    entries: readonly Sized<Schema>[],
     count: number,
     options: CallOptions,
-    requestOf: (group: readonly Uint8Array[]) => NoInfer<Request>,
+    requestOf: (group: MessageInitShape<Schema>[]) => NoInfer<Request>,
   ): Promise<Answer[]> {
     const method = rpc.path.slice(rpc.path.lastIndexOf("/") + 1);
     const responses: Answer[] = [];
-    const bytesOf = ({ length }: Uint8Array) => length + PREFIX_BYTES_MAX;
+    const bytesOf = ({ length }: Sized<Schema>) => length + PREFIX_BYTES_MAX;
     for (const group of groups(entries, count, this.configuration.limits.maxRequestBytes, bytesOf)) {
-      const answered = await this.#call(rpc, requestOf(group), options).catch(typed(method));
+      const request = requestOf(group.map(({ message }) => message));
+      const answered = await this.#call(rpc, request, options).catch(typed(method));
       if (answered.length !== group.length) {
         throw new ConclaveError("internal", `${method} failed: the answer is not one entry per entry of the request.`);
       }
@@ -331,14 +330,15 @@ export class Backend {
     return responses;
   }
 
-  /** Encodes the envelopes. Throws if they exceed the deployment's limits. */
-  #encodePublish(envelopes: readonly Envelope[]): readonly Uint8Array[] {
+  /** Converts the envelopes to messages. Throws if they exceed the deployment's limits. */
+  #encodePublish(envelopes: readonly Envelope[]): readonly Sized<typeof ClientEnvelopeSchema>[] {
     const { maxEnvelopeBytes, maxRequestBytes, maxPublishTopics } = this.configuration.limits;
     const refuse = (what: string, index?: number) => {
       const message = `Publish failed: ${what}. Nothing was sent, and a publish is not split: publish fewer envelopes at once.`;
       throw new PublishError("invalid-argument", message, { isRefused: true, reason: "too-large", index });
     };
-    const encoded = encodeAll("envelopes", encodeEnvelope, ["kind"], envelopes, (what, cause, index) => {
+    const write = (envelope: Envelope) => sized(ClientEnvelopeSchema, envelopeToWire(envelope));
+    const encoded = encodeAll("envelopes", write, ["kind"], envelopes, (what, cause, index) => {
       const reason = "malformed-payload";
       return new PublishError("invalid-argument", `Publish failed: ${what}. Nothing was sent.`, {
         isRefused: true,
@@ -370,14 +370,14 @@ function arrayOf<T>(name: string, entries: readonly T[], refuse: Refuse): readon
   throw refuse(`\`${name}\` is not an array`);
 }
 
-/** Encodes each entry of an array argument, after checking that it has the `needed` properties. */
-function encodeAll<Entry>(
+/** Makes a message with its size of each entry of an array argument, after checking that it has the `needed` properties. */
+function encodeAll<Entry, Schema extends DescMessage>(
   name: string,
-  write: (entry: Entry) => Uint8Array,
+  write: (entry: Entry) => Sized<Schema>,
   needed: readonly string[],
   entries: readonly Entry[],
   refuse: Refuse,
-): Uint8Array[] {
+): Sized<Schema>[] {
   return arrayOf(name, entries, refuse).map((entry, index) => {
     try {
       const fields = entry as Record<string, unknown> | null | undefined;

@@ -18,7 +18,8 @@ import type { Envelope, EnvelopeMeta, StoredEnvelope, Topic } from "./types.js";
 export const encodeEnvelope = (envelope: Envelope): Uint8Array =>
   encode(ClientEnvelopeSchema, envelopeToWire(envelope));
 
-function envelopeToWire(envelope: Envelope): MessageInitShape<typeof ClientEnvelopeSchema> {
+/** Throws if the envelope is of no known kind. `encode` and `sized` check its fields. */
+export function envelopeToWire(envelope: Envelope): MessageInitShape<typeof ClientEnvelopeSchema> {
   switch (envelope.kind) {
     case "group-message":
       return { payload: { case: "groupMessage", value: envelope } };

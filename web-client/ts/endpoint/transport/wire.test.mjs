@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runInNewContext } from "node:vm";
 import { ClientEnvelopeSchema, PublishErrorSchema, QueryService } from "./protobuf.ts";
-import { decode, encode, fieldsOf, safeNumber, WireError } from "./wire.ts";
+import { decode, encode, fieldsOf, safeNumber, sized, WireError } from "./wire.ts";
 
 const envelope = (kind, value) => encode(ClientEnvelopeSchema, { payload: { case: kind, value } });
 
@@ -19,6 +19,14 @@ test("a field is refused if it would be sent as another value", () => {
     assert.ok(envelope(kind, { [field]: right }).length > 2);
     for (const value of wrong) assert.throws(() => envelope(kind, { [field]: value }), Error, field);
   }
+});
+
+test("a sized message has the length of its encoding, and keeps its bytes when the caller changes them", () => {
+  const data = Buffer.of(1, 2, 3);
+  const bytes = envelope("groupMessage", { data });
+  const { message, length } = sized(ClientEnvelopeSchema, { payload: { case: "groupMessage", value: { data } } });
+  data.fill(0);
+  assert.deepEqual([encode(ClientEnvelopeSchema, message), length], [bytes, bytes.length]);
 });
 
 test("empty bytes of another realm are omitted like any others", () => {

@@ -33,7 +33,19 @@ export function encode<Schema extends DescMessage>(schema: Schema, fields: Messa
   return toBinary(schema, create(schema, checkedFields(schema, fields) as MessageInitShape<Schema>));
 }
 
-function checkedFields(schema: DescMessage, fields: unknown): object {
+/** A message that is checked, and the number of bytes of its encoding. */
+export interface Sized<Schema extends DescMessage> {
+  readonly message: MessageInitShape<Schema>;
+  readonly length: number;
+}
+
+/** Copies and measures a message that is sent later, when its caller may have changed the fields. Throws as {@link encode} does. */
+export function sized<Schema extends DescMessage>(schema: Schema, fields: MessageInitShape<Schema>): Sized<Schema> {
+  const message = checkedFields(schema, fields, true) as MessageInitShape<Schema>;
+  return { message, length: toBinary(schema, create(schema, message)).length };
+}
+
+function checkedFields(schema: DescMessage, fields: unknown, copiesBytes = false): object {
   // A promise or a `Map` has none of the fields, so it would be written as an empty message.
   if (tagOf(fields) !== "Object") throw new TypeError(`${tagOf(fields)} is not an object with fields`);
   const checked: Record<string, unknown> = {};
@@ -41,7 +53,7 @@ function checkedFields(schema: DescMessage, fields: unknown): object {
     const { localName } = field.oneof ?? field;
     const content = (fields as Record<string, unknown>)[localName];
     if (content === undefined || content === null) continue;
-    const check = (value: unknown) => checkedValue(field, value);
+    const check = (value: unknown) => checkedValue(field, value, copiesBytes);
     if (field.oneof === undefined) {
       checked[localName] = field.fieldKind === "list" ? (content as unknown[]).map(check) : check(content);
     } else {
@@ -52,8 +64,8 @@ function checkedFields(schema: DescMessage, fields: unknown): object {
   return checked;
 }
 
-function checkedValue({ message, scalar }: DescField, value: unknown): unknown {
-  if (message !== undefined) return checkedFields(message, value);
+function checkedValue({ message, scalar }: DescField, value: unknown, copiesBytes: boolean): unknown {
+  if (message !== undefined) return checkedFields(message, value, copiesBytes);
   switch (scalar) {
     case ScalarType.BOOL:
       if (typeof value !== "boolean") throw new TypeError("a flag must be true or false");
@@ -65,7 +77,7 @@ function checkedValue({ message, scalar }: DescField, value: unknown): unknown {
     case ScalarType.BYTES:
       if (!isBytes(value)) throw new TypeError("bytes are a Uint8Array");
       // The library omits an empty array only if it is of this realm.
-      return value.length === 0 ? new Uint8Array() : value;
+      return copiesBytes || value.length === 0 ? new Uint8Array(value) : value;
     default:
       // The library checks the range.
       if (typeof value !== "number" && typeof value !== "bigint")
@@ -88,11 +100,19 @@ export function decode<Schema extends DescMessage>(schema: Schema, bytes: Uint8A
   }
 }
 
+/** For each schema that was read, its fields at the indexes of their numbers. */
+const byNumber = new Map<DescMessage, DescField[]>();
+
 /** Checks that each field has the wire type of its declaration, and ends inside its message. */
 function checkForm(schema: DescMessage, reader: BinaryReader, end: number): void {
+  let fields = byNumber.get(schema);
+  if (fields === undefined) {
+    byNumber.set(schema, (fields = []));
+    for (const field of schema.fields) fields[field.number] = field;
+  }
   while (reader.pos < end) {
     const [number, type] = reader.tag();
-    const field = schema.fields.find((declared) => declared.number === number);
+    const field = fields[number];
     if (field === undefined ? type === WireType.StartGroup : type !== wireTypeOf(field))
       throw new Error(`field ${number} has the wrong wire type`);
     if (type === WireType.Varint) reader.uint32();
