@@ -35,14 +35,14 @@ test("a conversation, the list of conversations and the list of approvals are st
   const stores = { talk: conversation(dana, shop.address), list: conversations(dana), asked: approvals(dana) };
   const render = await component(
     t,
-    "<script>const { talk, list, asked } = $props();</script>{$talk.rows[0]?.text}|{$list?.[0]?.address}|{$asked.requests[0]?.text}",
+    "<script>const { talk, list, asked } = $props();</script>{$talk.rows[0]?.text}|{$list.conversations[0]?.address}|{$asked.requests[0]?.text}",
   );
   assert.equal(render(stores), "||");
 
   // A component on a server reads once. `derived` stays subscribed, as a component in a page does.
   const { derived } = await import(urlOf("svelte/store"));
   const texts = derived(Object.values(stores), ([talk, list, asked]) =>
-    [talk.rows[0]?.text, list?.[0]?.address, asked.requests[0]?.text].join("|"),
+    [talk.rows[0]?.text, list.conversations[0]?.address, asked.requests[0]?.text].join("|"),
   );
   let shown;
   t.after(texts.subscribe((text) => (shown = text)));

@@ -94,15 +94,18 @@ test("a post is read once for its view and once for its line, and touches no oth
   await cem.settled();
   for (const live of [quietView, busyView, list]) await live.load();
   const quietSnapshot = quietView.get();
-  const quietLine = list.get().find(({ address }) => address === "agent:quiet");
+  const quietLine = list.get().conversations.find(({ address }) => address === "agent:quiet");
   cem.reads.length = 0;
 
   await busy.send(cem.address, "news");
-  await until("the post", () => busyView.get().rows[2]?.entry && list.get()[0].last.entry?.position === 2);
+  await until(
+    "the post",
+    () => busyView.get().rows[2]?.entry && list.get().conversations[0].last.entry?.position === 2,
+  );
   assert.deepEqual([...new Set(cem.reads.map(({ address }) => address))], [busy.address]);
   assert.deepEqual(positionsRead(cem), [2, 2]);
   assert.equal(quietView.get(), quietSnapshot);
-  assert.equal(list.get()[1], quietLine);
+  assert.equal(list.get().conversations[1], quietLine);
 });
 
 test("a list with a limit reads only its own lines after a restart, and a longer one begins with them", async (t) => {
@@ -115,11 +118,12 @@ test("a list with a limit reads only its own lines after a restart, and a longer
 
   const dora = await open(t, "dora");
   const addressesIn = (lines) => lines.map(({ address }) => address);
-  assert.deepEqual(addressesIn(await conversations(dora, { limit: 1 }).load()), ["agent:three"]);
+  const listed = (list) => addressesIn(list.conversations);
+  assert.deepEqual(listed(await conversations(dora, { limit: 1 }).load()), ["agent:three"]);
   assert.deepEqual([...new Set(addressesIn(dora.reads))], ["agent:three"]);
   const longer = conversations(dora, { limit: 5 });
-  assert.deepEqual(addressesIn(longer.get()), ["agent:three"]);
-  assert.deepEqual(addressesIn(await longer.load()), ["agent:three", "agent:two", "agent:one"]);
+  assert.deepEqual(listed(longer.get()), ["agent:three"]);
+  assert.deepEqual(listed(await longer.load()), ["agent:three", "agent:two", "agent:one"]);
   assert.throws(() => conversations(dora, { limit: 0 }), { code: "invalid-options" });
 });
 

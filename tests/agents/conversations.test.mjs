@@ -17,6 +17,8 @@ import { Relay } from "../support/relay.mjs";
 import { until } from "../support/until.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
+const HOUR_MS = 3_600_000;
+
 let deployment;
 const folder = temporaryFolder();
 const opened = [];
@@ -62,11 +64,21 @@ const withoutLookups = async (url, init) =>
 /** Subscribes, as a page does. Nothing calls `load`, so a missing notification fails the test. */
 function watched(live) {
   const history = [];
-  live.subscribe((state) => state && history.push(state));
+  live.subscribe((state) => history.push(state));
   const when = (what, holds) => until(what, () => history.length > 0 && holds(history.at(-1)) && history.at(-1));
   const shows = (...lines) =>
     when(lines.join(), ({ rows }) => rows.map(({ text, status }) => `${text} ${status}`).join() === lines.join());
   return Object.assign(Object.create(live), { history, when, shows });
+}
+
+const linesOf = async (endpoint) => (await conversations(endpoint).load()).conversations;
+
+/** Like `watched`, for the lines of the list. */
+function watchedList(endpoint) {
+  const list = watched(conversations(endpoint));
+  const when = async (what, holds) =>
+    (await list.when(what, (state) => !state.isLoading && holds(state.conversations))).conversations;
+  return { when };
 }
 
 test("a post has one row from its send to its certificate, and is read once for all tabs", async () => {
@@ -75,7 +87,7 @@ test("a post has one row from its send to its certificate, and is read once for 
   const bobsTab = await open("bob");
   const writer = watched(conversation(alice, "agent:bob"));
   const reader = watched(conversation(bobsTab, "group:alice"));
-  const list = watched(conversations(bob));
+  const list = watchedList(bob);
   await Promise.all([writer.send("one"), writer.send("two", { files: [new File(["%PDF"], "order.pdf")] })]);
   await writer.shows("one certified", "two certified");
   const keys = writer.history.map(({ rows }) => rows.map(({ key }) => key));
@@ -159,12 +171,12 @@ test("the list is newest first, whatever is marked as read and whatever time a p
   const tina = await open("tina");
   const pete = await open("pete");
   for (const { address } of [vera, tina, pete]) await nora.accept(address);
-  const order = async (endpoint) => (await conversations(endpoint).load()).map(({ last }) => last.text);
+  const order = async (endpoint) => (await linesOf(endpoint)).map(({ last }) => last.text);
   const receive = async (from, content, count) => {
     const reader = watched(conversation(nora, from.address));
     await from.send(nora.address, content);
     await reader.when("the post", ({ rows }) => rows.filter(({ entry }) => entry).length === count);
-    await conversations(nora).load();
+    await linesOf(nora);
     return reader;
   };
   await receive(vera, withContext("from the future", { at: vera.now() + 240_000, after: null }), 1);
@@ -188,13 +200,13 @@ test("a post that is invalid, or for nobody, is refused and leaves no row", asyn
   await assert.rejects(nobody.send("hello", { file: 1 }), { code: "invalid-options" });
   await assert.rejects(nobody.send("hello"), { code: "unknown-agent", message: /nobody/ });
   assert.deepEqual((await nobody.load()).rows, []);
-  assert.deepEqual(await conversations(erin).load(), []);
+  assert.deepEqual(await linesOf(erin), []);
 });
 
 test("a stranger's invitation can be previewed, accepted and blocked", async () => {
   const frank = await open("frank");
   const grace = await open("grace", { accept: "none" });
-  const list = watched(conversations(grace));
+  const list = watchedList(grace);
   const reader = watched(conversation(grace, "agent:frank"));
   await conversation(frank, "agent:grace").send("may I?");
   await list.when("the invitation", ([first]) => first?.isInvitation);
@@ -244,7 +256,7 @@ test("a group has one view, however its address is written", async () => {
   await conversation(hank, "group:jane,iris").send("hello all");
   await watched(conversation(iris, "group:jane,iris,hank")).shows("hello all certified");
   assert.equal(conversation(hank, "group:iris,jane"), conversation(hank, "group:jane,hank,iris"));
-  const [{ address, members }] = await conversations(iris).load();
+  const [{ address, members }] = await linesOf(iris);
   assert.deepEqual([address, members], ["group:hank,iris,jane", ["agent:hank", "agent:jane"]]);
 });
 
@@ -268,9 +280,9 @@ test("`addressWith` takes the device that a user has opened last, and gives ever
   const { rows, members } = await reader.shows("lunch? certified");
   assert.equal(rows[0].from, "user:dana");
   assert.deepEqual(members.map(({ user }) => user).sort(), ["user:dana", "user:lee"]);
-  const [line] = await conversations(back).load();
+  const [line] = await linesOf(back);
   assert.deepEqual([line.address, line.sharedAddress, line.members], [dana.address, address, ["user:dana"]]);
-  assert.deepEqual(await conversations(tablet).load(), []);
+  assert.deepEqual(await linesOf(tablet), []);
 });
 
 test("`addressWith` names a user without a device, and refuses too few and too many members", async () => {
@@ -432,6 +444,79 @@ test("a sign-out waits until the stored posts have left, and the other member se
   await reader.when("the last post", ({ rows }) => rows[1]?.text === "goodbye" && rows[1].status === "failed");
 });
 
+test("a first post that is only stored, and its invitation, leave before a sign-out", async () => {
+  const reader = await open("first-reader");
+  const leaver = await device("yara", "pc");
+  await leaver.send(reader.address, "goodbye", { until: "stored" });
+  await retireDevice(leaver);
+  await leaver.close();
+  await watched(conversation(reader, leaver.address)).when("the post", ({ rows }) => rows[0]?.text === "goodbye");
+});
+
+test("a sign-out also waits for a plain `send` of another tab, and refuses one that comes too late", async () => {
+  const lookup = Promise.withResolvers();
+  let isHolding = false;
+  let late;
+  const slowFetch = async (url, init) => {
+    if (isHolding && url.endsWith("/Lookup")) await lookup.promise;
+    if (url.endsWith("/RetireDevice")) late = await send("too late").catch(({ code }) => code);
+    return fetch(url, init);
+  };
+  const send = (text) => tab.send(reader.address, text, { until: "stored" });
+  const store = path.join(folder.path, "last-reader.db");
+  const reader = await open("last-reader", { store });
+  const leaver = await device("zoe", "pc", { fetch: slowFetch });
+  const tab = await device("zoe", "pc");
+  await reader.close();
+  isHolding = true;
+  const sending = send("goodbye");
+  // The owner takes a tab's calls in order.
+  await tab.contacts();
+  const retiring = retireDevice(leaver);
+  const isRefused = () => tab.send("nobody", "probe").catch(({ code }) => code !== "invalid-address");
+  await until("the sign-out to hold new sends", isRefused).finally(lookup.resolve);
+  await Promise.all([sending, retiring]);
+  assert.equal(late, "certification-unavailable");
+  await Promise.all([tab.close(), leaver.close()]);
+  const view = watched(conversation(await open("last-reader", { store }), leaver.address));
+  await view.when("the post", ({ rows }) => rows.map(({ text }) => text).join() === "goodbye");
+});
+
+test("a device sends again after a sign-out that has failed", async () => {
+  const failingFetch = async (url, init) =>
+    url.endsWith("/RetireDevice") ? new Response(null, { status: 503 }) : fetch(url, init);
+  const stayer = await device("stan", "pc", { fetch: failingFetch });
+  const { address } = await open("stans-reader");
+  await assert.rejects(retireDevice(stayer), { code: "network-unavailable" });
+  await stayer.send(address, "still here");
+});
+
+test("`close` waits for a send that nobody has awaited", async () => {
+  const reader = await open("unawaited-reader");
+  const script = await open("unawaited");
+  const sending = script.send(reader.address, "last words", { until: "stored" });
+  await Promise.all([sending, script.close()]);
+  await watched(conversation(reader, script.address)).when("the post", ({ rows }) => rows[0]?.text === "last words");
+});
+
+test("a post has the deployment's time, whenever the local clock is set, and in every tab", async (t) => {
+  const { now } = Date;
+  let aheadMs = 2 * HOUR_MS;
+  t.mock.method(Date, "now", () => now() + aheadMs);
+  const { address } = await open("timekeeper");
+  const tabs = [await device("tia", "pc"), await device("tia", "pc")];
+  await tabs[0].send(address, "hello");
+  for (const hours of [0, 2, -72, 0]) {
+    aheadMs = hours * HOUR_MS;
+    for (const tab of tabs.toReversed()) {
+      const view = conversation(tab, address);
+      const { hash } = await view.send(`${hours}`);
+      const { at } = (await view.load()).rows.find((row) => row.hash === hash);
+      assert.equal(Math.round(Math.abs(at - now()) / HOUR_MS), 0, `${hours} hours ahead`);
+    }
+  }
+});
+
 test("a reply that was written after the last row gives a green export, whose lines are the rows", async () => {
   const ann = await open("ann");
   const ben = await open("ben");
@@ -453,7 +538,7 @@ test("a forgotten conversation leaves the view, the list and the values", async 
   const keeper = await open("keeper");
   const other = await open("other");
   const view = watched(conversation(keeper, other.address));
-  const list = watched(conversations(keeper));
+  const list = watchedList(keeper);
   await other.send(keeper.address, "forget me");
   await view.shows("forget me certified");
   await list.when("the line", ([first]) => first?.last?.entry);

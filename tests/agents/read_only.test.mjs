@@ -44,7 +44,7 @@ test("a person who has signed out reads her conversations, approvals, receipts a
   const reader = await read(t, "ann-laptop", { user: ann.user, logger: { warn: (line) => warnings.push(line) } });
   assert.partialDeepStrictEqual(reader.state.connection, { state: "offline", isReadOnly: true });
   assert.deepEqual(
-    (await conversations(reader).load()).map(({ address }) => address),
+    (await conversations(reader).load()).conversations.map(({ address }) => address),
     [shop.address],
   );
   assert.ok((await conversation(reader, shop.address).load()).rows.some(({ text }) => text === "Thanks"));

@@ -1,6 +1,7 @@
 // The store in a SQLite file: the shared store suite, migrations, and files and disks that fail.
 
 import assert from "node:assert/strict";
+import { execFileSync, spawnSync } from "node:child_process";
 import fs from "node:fs";
 import { DatabaseSync } from "node:sqlite";
 import { after, afterEach, before, describe, test } from "node:test";
@@ -208,6 +209,32 @@ test("a full disk is reported, and the agent goes on once there is room", async 
     ["before", "after"],
   );
   assert.equal(await other.run(take), "before");
+});
+
+const canMount = spawnSync("unshare", ["-Urm", "mount", "-t", "tmpfs", "disk", "/mnt"]).status === 0;
+
+// CONV-N03
+test("a file system that is really full gives `quota-exceeded` at a write and at an opening", {
+  skip: !canMount && "no mount namespace",
+}, () => {
+  const folder = new URL("../../target/client-package/dist/endpoint/node/", import.meta.url);
+  const script = `
+    import fs from "node:fs";
+    import { SqliteDatabase } from "${folder}database.js";
+    import { inFile } from "${folder}medium.js";
+    const create = (name) => SqliteDatabase.upgrade(inFile("/mnt/" + name), 1, ["rows"], []);
+    const write = (database) => database.transact(true, ["rows"], [], () => [["rows", [1], new Uint8Array(30_000)]]);
+    const reopen = () => write(SqliteDatabase.existing(inFile("/mnt/closed")));
+    const attempt = (work) => Promise.try(work).then(() => console.log("ok"), ({ code }) => console.log(code));
+    const open = create("open");
+    create("closed").close();
+    await fs.promises.writeFile("/mnt/filler", new Uint8Array(2 ** 21)).catch(({ code }) => console.log(code));
+    for (const work of [() => write(open), reopen, () => create("new")]) await attempt(work);
+    fs.rmSync("/mnt/filler");
+    for (const work of [() => write(open), reopen]) await attempt(work);`;
+  const command = 'mount -t tmpfs -o size=1m disk /mnt && "$0" --input-type=module -e "$1"';
+  const said = execFileSync("unshare", ["-Urm", "sh", "-c", command, process.execPath, script], { encoding: "utf8" });
+  assert.deepEqual(said.trim().split("\n"), ["ENOSPC", ...Array(3).fill("quota-exceeded"), "ok", "ok"]);
 });
 
 test("a connection cannot write after another has written, or after its file is deleted", async () => {

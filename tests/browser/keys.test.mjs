@@ -169,7 +169,7 @@ describe("the keys of agents", () => {
       const { put } = IDBObjectStore.prototype;
       let puts = 0;
       IDBObjectStore.prototype.put = function (...row) {
-        if ((puts += 1) === 300) throw new DOMException("full", "QuotaExceededError");
+        if ((puts += 1) === 300) throw new QuotaExceededError();
         return put.apply(this, row);
       };
     });

@@ -7,6 +7,7 @@ import { after, describe, test } from "node:test";
 import { CALLS_OVER_HTTP, Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { EndpointPage } from "../support/endpoints.mjs";
 import { storesInPage } from "../support/stores.mjs";
+import { controlQuota } from "../support/quota.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
 
@@ -231,33 +232,30 @@ describe("live state", () => {
         context.addInitScript(() => {
           StorageManager.prototype.estimate = async () => ({ usage: 81, quota: 100 });
           StorageManager.prototype.persisted = async () => false;
-          const put = IDBObjectStore.prototype.put;
-          IDBObjectStore.prototype.put = function refused(...row) {
-            if (window.isFull) throw new DOMException("no room", "QuotaExceededError");
-            return put.apply(this, row);
-          };
         }),
     });
+    const quota = await controlQuota(page.page);
     await page.join(name);
     const isStorage = (event) => event.kind === "storage";
     const reported = await page.event(name, "how full the storage is", isStorage);
     assert.deepEqual(reported, { kind: "storage", persisted: false, usage: 81, quota: 100, pressure: "high" });
     const other = await agent("other");
     const isFull = (event) => event.kind === "storage" && event.pressure === "full";
-    await page.evaluate(() => (window.isFull = true));
+    await quota.fill();
     // Even the recipient's card cannot be stored, so the post is not recorded.
     await page.send(name, other.address, "no room for this");
     const full = await page.event(name, "that the storage is full", isFull);
     assert.deepEqual([full.usage, full.quota], [81, 100]);
-    await until("the send to fail", async () => (await page.agent(name)).sent[0] === "persistence-failed");
+    await until("the send to fail", async () => (await page.agent(name)).sent[0] === "quota-exceeded");
     assert.equal((await page.agent(name)).ended, undefined);
-    await page.evaluate(() => (window.isFull = false));
+    await quota.free();
     await page.send(name, other.address, "there is room");
     await until("the post to be certified", async () => (await page.agent(name)).sent[1] === "sent");
     await page.forget(name);
-    await page.evaluate(() => (window.isFull = true));
+    await quota.fill();
     await page.send(name, other.address, "and none again");
     await page.event(name, "that the storage is full", isFull);
-    await until("the endpoint to end", async () => (await page.agent(name)).ended === "quota-exceeded");
+    await page.event(name, "the pause", (event) => event.isStorageFull);
+    assert.equal((await page.agent(name)).ended, undefined);
   });
 });

@@ -66,6 +66,20 @@ describe("the code that we show", () => {
       const page = <ConclaveProvider url="${suite.deployment.url}" name="approver"><Lists /></ConclaveProvider>;
       createRoot(document.getElementById("root")).render(page);`,
     );
+    project.write("failing.html", html("/failing.jsx"));
+    project.write(
+      "failing.jsx",
+      `import * as approvals from "@conclave/approvals/react";
+      import * as client from "@conclave/client/react";
+      import { createRoot } from "react-dom/client";
+      const { useEndpoint, useLive, ...entries } = { ...client, ...approvals };
+      const hooks = Object.entries(entries).filter(([name]) => name.startsWith("use"));
+      const stateOf = ({ error, isLoading, isCatchingUp }) => (isLoading || isCatchingUp ? "waits" : error?.code);
+      const Hooks = () =>
+        hooks.map(([name, use]) => <p key={name}>{name} {stateOf(use(name === "useConversation" ? "agent:bob" : undefined))}</p>);
+      const page = <client.ConclaveProvider url="${suite.deployment.url}" name="bob"><Hooks /></client.ConclaveProvider>;
+      createRoot(document.getElementById("root")).render(page);`,
+    );
     project.write("write_to.html", html("/write_to.jsx"));
     project.write("WriteTo.jsx", sampleWith("docs/react.md", "function WriteTo"));
     project.write(
@@ -239,14 +253,31 @@ describe("the code that we show", () => {
     assert.deepEqual(page.said, []);
   });
 
+  test("every hook of both packages has the error when opening fails, and none waits", async () => {
+    await using context = await suite.browser.newContext();
+    const page = await visit(context, "failing.html");
+    await page.getByText("useConnection name-taken").waitFor();
+    const states = await page.getByRole("paragraph").allTextContents();
+    assert.ok(states.length >= 5, String(states));
+    assert.deepEqual(
+      states.filter((state) => !state.endsWith(" name-taken")),
+      [],
+    );
+  });
+
   test("the provider and its hooks render on a server, and open nothing there", async () => {
     const entry = path.join(project.path, "node_modules/@conclave/client/dist/react.js");
     const { ConclaveProvider, useConnection, useConversation, useConversations, useDevices } = await import(entry);
     const [{ createElement }, { renderToString }] = await Promise.all([import("react"), import("react-dom/server")]);
     const Page = () =>
-      [useConnection().status, useConversations(), useConversation("agent:bob").isLoading, useDevices().devices].join();
+      [
+        useConnection().status,
+        useConversations().isLoading,
+        useConversation("agent:bob").isLoading,
+        useDevices().devices,
+      ].join();
     const props = { url: "/conclave", onOpening: assert.fail };
-    assert.equal(renderToString(createElement(ConclaveProvider, props, createElement(Page))), "opening,,true,");
+    assert.equal(renderToString(createElement(ConclaveProvider, props, createElement(Page))), "opening,true,true,");
     assert.throws(() => renderToString(createElement(Page)), /needs a <ConclaveProvider>/);
   });
 

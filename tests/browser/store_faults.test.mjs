@@ -3,6 +3,8 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
+import { Endpoint } from "../../target/client-package/dist/node.js";
+import { controlQuota } from "../support/quota.mjs";
 import { storesInPage } from "../support/stores.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
@@ -15,7 +17,8 @@ function faultyDisk() {
     disk.puts += 1;
     if (disk.puts === disk.failAt || this.name === disk.failAt) {
       disk.failure = this.name;
-      throw new DOMException("the disk is full", "QuotaExceededError");
+      // No real quota ends at a chosen row.
+      throw new QuotaExceededError();
     }
     return put.apply(this, row);
   };
@@ -118,7 +121,7 @@ describe("the store of an open endpoint", () => {
     }, address);
 
   // CONV-N03
-  test("a disk that is full at any write of a post ends the endpoint, keeps nothing of the step, and sends nothing after it", async () => {
+  test("a disk that is full at any write of a post pauses the endpoint, keeps nothing of the step, and sends nothing after it", async () => {
     const {
       pages: [opened],
       author,
@@ -136,16 +139,17 @@ describe("the store of an open endpoint", () => {
             () => "sent",
             (error) => error.code,
           );
-          const ended = await window.ended;
+          for await (const event of window.endpoint.events()) if (event.isStorageFull) break;
           const late = await window.endpoint
             .send(`agent:${to}`, "too late")
             .catch((error) => [error.code, error.retryable]);
-          return { sent: await sent, ended, late, failure: window.disk.failure, sentAfter: window.disk.sentAfter };
+          const { failure, sentAfter } = window.disk;
+          await window.endpoint.close();
+          return { sent: await sent, late, failure, sentAfter };
         },
         [failAt, other],
       );
-      assert.deepEqual(seen.ended, ["ConclaveError", "quota-exceeded", true]);
-      assert.deepEqual(seen.late, ["quota-exceeded", false]);
+      assert.deepEqual(seen.late, ["quota-exceeded", true]);
       assert.equal(seen.sentAfter, 0, `after write ${failAt}, to ${seen.failure}`);
       stores.add(seen.failure);
       await opened.evaluate(() => Object.assign(window.disk, { failAt: 0, failure: undefined }));
@@ -164,6 +168,53 @@ describe("the store of an open endpoint", () => {
     }
     assert.ok(stores.size >= 2 && recorded >= 1, [...stores].join());
   });
+
+  for (const worker of [false, undefined]) {
+    const name = worker === false ? "full-page" : "full-worker";
+    test(`a real quota that is used up shows in every live value, which keeps its data and goes on: ${name}`, async () => {
+      await using context = await suite.browser.newContext();
+      const opened = await context.newPage();
+      await opened.goto(`${suite.deployment.url}/favicon.svg`);
+      const quota = await controlQuota(opened);
+      await using peer = await Endpoint.open({ url: suite.deployment.url, name: `${name}-peer`, store: ":memory:" });
+      await opened.evaluate(
+        async ([options, from]) => {
+          const { Endpoint } = await import("/client/index.js");
+          const { conversation, conversations } = await import("/client/app.js");
+          const endpoint = (window.endpoint = await Endpoint.open({ url: location.origin, ...options }));
+          window.view = conversation(endpoint, from);
+          const list = conversations(endpoint);
+          for (const live of [window.view, list]) live.subscribe(() => undefined);
+          window.shown = () => {
+            const { rows, error } = window.view.get();
+            const texts = rows.map(({ text, status }) => `${text} ${status}`);
+            return [...texts, error?.code, list.get().conversations.length, list.get().error?.code].join();
+          };
+          window.got = [];
+          void (async () => {
+            for await (const { message } of endpoint.inbox({ follow: true })) window.got.push(message.content[0].text);
+          })();
+        },
+        [{ name, worker }, peer.address],
+      );
+      const shows = (text) => until(text, async () => (await opened.evaluate(() => window.shown())) === text);
+      await peer.send(`agent:${name}`, "before");
+      await shows("before certified,,1,");
+      await settled(opened);
+
+      await quota.fill();
+      const write = () => window.endpoint.values.put("a", 1).catch(({ code, retryable }) => [code, retryable]);
+      assert.deepEqual(await opened.evaluate(write), ["quota-exceeded", true]);
+      await peer.send(`agent:${name}`, "during", { until: "stored" });
+      await shows("before certified,quota-exceeded,1,quota-exceeded");
+      const refused = await opened.evaluate(() => window.view.send("refused").catch(({ code }) => code));
+      assert.equal(refused, "quota-exceeded");
+
+      await quota.free();
+      await shows("before certified,during certified,,1,");
+      await until("the loop to go on", () => opened.evaluate(() => window.got.join() === "before,during"));
+    });
+  }
 
   test("a connection that is lost at one of the first writes of a post is opened again, and the post is certified once", async () => {
     const { pages, author, other } = await pair();

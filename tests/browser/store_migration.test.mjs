@@ -184,7 +184,9 @@ describe("a store's migration in a browser", () => {
       const { put } = IDBObjectStore.prototype;
       IDBObjectStore.prototype.put = function (...row) {
         if (window.failing && this.transaction.mode === "versionchange") {
-          throw new DOMException("full", window.failing);
+          throw window.failing === "QuotaExceededError"
+            ? new QuotaExceededError()
+            : new DOMException("", window.failing);
         }
         return put.apply(this, row);
       };

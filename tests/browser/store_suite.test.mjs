@@ -62,7 +62,7 @@ describe("every case of the store suite over IndexedDB", () => {
           rows += 1;
           if (rows === 1) return put.apply(this, row);
           IDBObjectStore.prototype.put = put;
-          throw new DOMException("the disk is full", "QuotaExceededError");
+          throw new QuotaExceededError();
         };
       };
       globalThis.suite = await import("/index.js");

@@ -126,6 +126,7 @@ test("any thrown value gets a short description without secrets", () => {
   for (const [error, expected] of [
     [circle, "round"],
     [undefined, "an error without a message"],
+    [new DOMException("", "QuotaExceededError"), "QuotaExceededError"],
     [Object.create(null), "an error without a message"],
     [wrapped(new Error("")), "fetch failed"],
     [wrapped(new AggregateError([new Error("first"), new Error("last")])), "last"],

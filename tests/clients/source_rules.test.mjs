@@ -58,3 +58,10 @@ test("above the endpoint, only the `PostWriter` sends, so `settled` and a sign-o
 test("above the endpoint, only the `PostReader` reads the inbox", () => {
   assert.deepEqual(filesAboveWith(/endpoint\.(inbox|messages)\(/), ["web-client/ts/app/posts/reader.ts"]);
 });
+
+test("only `useLive` subscribes a component to a live value, so every hook has the provider's error", () => {
+  assert.deepEqual(filesAboveWith(/useSyncExternalStore\(/).sort(), [
+    "web-client/ts/app/react/provider.ts",
+    "web-client/ts/app/react/use_live.ts",
+  ]);
+});

@@ -32,6 +32,7 @@ export {
 } from "./app/users/devices.js";
 export { retireDevice } from "./app/retirement/retire_device.js";
 export type * from "./app/conversations/rules/types.js";
+export type { LoadState } from "./app/live/rules/load_state.js";
 export type { Party } from "./rules/content/statement.js";
 export type { Device } from "./rules/users/device_list.js";
 export type { DeviceCheck, JudgedPost, Judgement, PostKind } from "./app/users/rules/judgement.js";

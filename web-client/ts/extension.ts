@@ -77,7 +77,7 @@ export { type Names, type OptionCheck, optionCheck } from "./rules/util/options.
 export { fromBase64url, toBase64url } from "./rules/util/base64url.js";
 
 // Showing a value in a page.
-export { LiveValue } from "./app/live/live.js";
+export { type LiveSource, LiveValue } from "./app/live/live.js";
 export { isSlowToDraw } from "./app/value_view/rules/shown_value.js";
 export { adoptStyles, VALUE_STYLES } from "./app/value_view/styles.js";
 export { type CreateNode, type DecorateNode, MARK_WORDS, ValueView } from "./app/value_view/value_view.js";

@@ -8,6 +8,7 @@
 export type { Disguise } from "./rules/content/disguised_text.js";
 export { ConclaveError } from "./rules/errors.js";
 export type * from "./app/conversations/rules/types.js";
+export type { LoadState } from "./app/live/rules/load_state.js";
 export type { Party } from "./rules/content/statement.js";
 export {
   ConclaveProvider,
@@ -18,4 +19,5 @@ export {
 } from "./app/react/provider.js";
 export { useConversation, type UseConversationOptions, useConversations } from "./app/react/use_conversations.js";
 export { type DevicesState, type OwnDevice, useDevices } from "./app/react/use_devices.js";
+export { useLive } from "./app/react/use_live.js";
 export type * from "./app/conversations/types.js";

@@ -116,7 +116,7 @@ export class Room {
   /** The conversations, after the opened ones that are empty or blocked. A waiting invitation is in the list of invitations. */
   #listed(): ListedConversation[] {
     const waiting = this.#endpoint.state.invitations.map(({ address }) => address);
-    const stored = this.#conversations.get() ?? [];
+    const stored = this.#conversations.get().conversations;
     const opened = [...this.#panes.keys()].filter((address) => !stored.some((one) => one.address === address));
     return [
       ...opened.map((address) => ({
@@ -135,7 +135,7 @@ export class Room {
     try {
       const others = parseOthers(text, this.#endpoint.name);
       const { address } = conversation(this.#endpoint, `group:${others.join()}`);
-      if (!this.#conversations.get()?.some((known) => known.address === address)) {
+      if (!this.#conversations.get().conversations.some((known) => known.address === address)) {
         const found = await Promise.all(others.map((name) => this.#endpoint.isRegistered(`agent:${name}`, { signal })));
         const unknown = others.filter((_, index) => !found[index]).join(" or ");
         if (unknown !== "")

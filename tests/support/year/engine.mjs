@@ -357,4 +357,7 @@ export const OPERATIONS = {
   isSigned: () => true,
   reportedOpen: (engine) => engine.reported.promise.then(() => engine.ownDevices),
   clockOffset: () => 0,
+  // Every sender of the year uses the `PostWriter`, for which a sign-out has waited by then.
+  holdSends: () => undefined,
+  drain: () => undefined,
 };

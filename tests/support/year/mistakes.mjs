@@ -273,8 +273,8 @@ export const MISTAKES = {
   },
   "a-sign-out-does-not-wait": {
     file: "web-client/ts/app/retirement/sign_out.ts",
-    right: "this.#untilLeft(signal)",
-    wrong: "",
+    right: "const ended = new Set",
+    wrong: "return; const ended = new Set",
     foundBy: "a sign-out leaves no post unsent",
     seed: 8,
   },

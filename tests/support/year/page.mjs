@@ -43,10 +43,10 @@ export class Page {
     if (this.list === undefined) {
       this.list = { live: app.conversations(this.#endpoint), since: this.#world.time.now };
       const shown = Promise.withResolvers();
-      this.list.live.subscribe((lines) => lines && shown.resolve());
+      this.list.live.subscribe(({ isLoading }) => isLoading || shown.resolve());
       await shown.promise;
     }
-    return this.list.live.get() ?? [];
+    return this.list.live.get().conversations;
   }
 
   /** Returns the address of a conversation with these users and agents, or `undefined`. */

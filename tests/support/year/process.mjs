@@ -11,7 +11,7 @@ import { OPERATIONS } from "./engine.mjs";
 /** These wait for the disk. */
 const WRITES = new Set(["writeValue", "send", "sendOnce", "acknowledge", "choose", "forget"]);
 /** These touch neither the store nor the network, so their order does not matter. */
-const PURE = new Set(["arrivals", "registryKey", "isSigned", "signStatement"]);
+const PURE = new Set(["arrivals", "registryKey", "isSigned", "signStatement", "holdSends", "drain"]);
 
 export class Process {
   /** `running`, `closed` or `crashed`. */
@@ -42,7 +42,7 @@ export class Process {
     this.endpoint = new Endpoint(isObject ? { lazy: {} } : {}, settings, this, {});
     const now = () => world.time.now;
     const clock = new Clock({ now, monotonic: now, startTimer: (run, ms) => this.#startTimer(run, ms) });
-    Object.assign(this.endpoint, { now, clock, limits: world.limits });
+    Object.assign(this.endpoint, { now, checkedNow: async () => now(), clock, limits: world.limits });
     const ask = (answer, signal) => this.#answer(() => engine.askRegistry(answer, { hasProof: false }), 0, signal);
     Object.assign(this.endpoint.userRegistry, {
       lookUp: (by, signal) => ask(() => world.registry.lookUp(by, identity.user), signal),

@@ -40,7 +40,7 @@ export const TALK_CHECKERS = {
         for (const side of page.list ? page.engine.sides.values() : []) {
           const usedAt = page.visits.get(side.address)?.usedAt ?? 0;
           if (!isSettled(world, side, Math.max(page.list.since, usedAt))) continue;
-          const line = page.list.live.get()?.find(({ address }) => address === side.address);
+          const line = page.list.live.get().conversations.find(({ address }) => address === side.address);
           for (const problem of problemsOfLine(world, side, line))
             yield `the line of ${describe(page, side)} ${problem}`;
         }

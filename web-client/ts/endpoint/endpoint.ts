@@ -79,8 +79,17 @@ export class Endpoint extends EndpointBase {
    * Later calls reject with the class, code and message of that failure.
    */
   readonly closed: Promise<ConclaveError | undefined>;
-  /** Returns the time for {@link withContext}, in milliseconds since the epoch. Once connected, it follows the deployment's clock. */
+  /**
+   * Returns the time for {@link withContext}, in milliseconds since the epoch. Once connected, it follows the deployment's clock, also
+   * when the local clock is set. Only a local clock that is set ahead misleads it, from the next call until the deployment has answered.
+   */
   readonly now: () => number;
+  /**
+   * Like `now`, for a time that is signed or that ends something. If the local clock has jumped, it first asks the deployment.
+   *
+   * @internal
+   */
+  readonly checkedNow: () => Promise<number>;
   /** @internal */
   readonly clock = new Clock();
   /** @internal */
@@ -119,7 +128,7 @@ export class Endpoint extends EndpointBase {
     this.closed = client.closed;
     this.log = client.log;
     this.limits = settings.policy.sleeps ? SLEEPER_LIMITS : LIMITS;
-    this.now = deploymentClock(client);
+    ({ now: this.now, checkedNow: this.checkedNow } = deploymentClock(client));
     this.userRegistry = new UserRegistry(client, connection, this.address, settings.asksAboutNewDevices === true);
     this.signatures = new Signatures(client);
     this.appRoutes = new AppRoutes(connection);
@@ -473,7 +482,7 @@ export class Endpoint extends EndpointBase {
   /**
    * Disconnects and releases the store. Recorded posts are kept, and resume when the agent is opened again.
    *
-   * Outside a browser, an open endpoint keeps the process alive, and closing first sends what is stored and has not left, for up
+   * Outside a browser, an open endpoint keeps the process alive, and closing first sends the posts that have not left, for up
    * to 3 seconds. An endpoint that has only just opened connects for that.
    */
   async close(): Promise<void> {
@@ -486,7 +495,7 @@ export class Endpoint extends EndpointBase {
   async #drain(signal: AbortSignal): Promise<void> {
     await abortable(this.pendingSends.drained(), signal);
     // The owner is the tab or process that runs the engine. If that is another one, it goes on sending after this one has closed.
-    if (this.state.role === "owner") await this.#client.call("drain", [], signal);
+    if (this.state.role === "owner") await this.#client.call("drain", [true], signal);
   }
 
   /** Closes the endpoint at the end of an `await using` block. */

@@ -188,7 +188,7 @@ export type ErrorCode =
   | "wrong-store"
   /**
    * The browser's quota or the disk is used up; the change was not stored. Retryable: ask the user to free site storage
-   * or disk space.
+   * or disk space. In a browser, an open endpoint then goes on by itself. Elsewhere, open it again.
    */
   | "quota-exceeded"
   /**

@@ -64,6 +64,10 @@ export class PublishError extends ConclaveError {
 /** The error for an argument or option that is unknown, missing or malformed. */
 export const invalidOptions = (message: string): ConclaveError => new ConclaveError("invalid-options", message);
 
+/** The error for a browser whose quota is used up. Chromium's own has no message. */
+export const storageFull = (cause?: unknown): ConclaveError =>
+  new ConclaveError("quota-exceeded", "the browser's storage for this site is full", { cause, retryable: true });
+
 /** Whether `thrown` is a {@link ConclaveError} with one of these codes. */
 export function hasCode(thrown: unknown, ...codes: readonly ErrorCode[]): thrown is ConclaveError {
   return thrown instanceof ConclaveError && codes.includes(thrown.code);

@@ -46,6 +46,11 @@ export interface ConnectionEvent {
   readonly isRetired?: true;
   /** Present if the endpoint was opened with `readOnly`. It is then offline for good. */
   readonly isReadOnly?: true;
+  /**
+   * Present while the browser's storage has no room for the endpoint's work. It is then offline, and calls fail with `quota-exceeded`.
+   * It tries again at `nextAttemptAt`, and goes on by itself.
+   */
+  readonly isStorageFull?: true;
 }
 
 /** A conversation became known, or changed its state. */
@@ -250,8 +255,8 @@ export interface StorageUseEvent {
   /** The approximate number of bytes that the origin may use; `null` if unknown. */
   readonly quota: number | null;
   /**
-   * `high` at 80% of the quota or more. `full` after a rejected write: the operation has failed, or the endpoint has
-   * ended with the error `quota-exceeded`. Earlier data is safe, and nothing was sent without being stored.
+   * `high` at 80% of the quota or more. `full` after a rejected write: the operation has failed with `quota-exceeded`. If the write was the
+   * engine's, a browser's endpoint pauses ({@link ConnectionEvent.isStorageFull}), and any other ends. Earlier data is safe, and nothing was sent without being stored.
    */
   readonly pressure: "none" | "high" | "full";
 }

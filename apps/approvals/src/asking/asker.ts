@@ -180,6 +180,8 @@ export class Asker {
         );
       const isBack = event.kind === "missed" || (event.kind === "connection" && event.state === "online");
       if (isBack) this.#readMissed();
+      // A connection brings the deployment's time, and follows a sleep.
+      if (isBack) this.#timer.update();
       if (isBack || event.kind === "contacts") void this.#retries.run();
     }
     this.#closed.abort(await closingOf(this.#endpoint));

@@ -51,7 +51,7 @@ export async function submitAs(
   endpoint.log.debug("approval requested", { key: terms.key, to: terms.to.join() });
   const sign = async (): Promise<Asked> => {
     await connected(endpoint, signal);
-    // Another process may have asked meanwhile. This read also queues behind the call by which `endpoint.now` learns the time.
+    // Another process may have asked meanwhile.
     const signed = (await sentRequests.find(terms.key)) ?? (await terms.sign(directory, signal));
     signal?.throwIfAborted();
     return signed;
@@ -79,7 +79,7 @@ export async function withdrawAs(
     await tryToRead(endpoint, { asked: found, recipients: await sentRequests.recipientsOf(found) });
   // During the reading, the request may have ended, and a Durable Object may have deleted its records.
   if ((await sentRequests.getWhenCreated(owner, key)).ending === undefined) {
-    const conclusion = withdrawal(found.request, endpoint.now());
+    const conclusion = withdrawal(found.request, await endpoint.checkedNow());
     await storeOutcome(parts, found, conclusion, (conclusion.outcome === "withdrawn" && note) || null);
   }
   const asked = await asker.reconcileAndPost(key);
@@ -107,7 +107,7 @@ export async function* listOfValues(parts: AskingParts, filter: Filter): Approva
 
 /** Expires an approval whose deadline has passed. After a restart, the background work may not have reached it yet. */
 async function expiredIfDue({ endpoint, asker }: AskingParts, asked: Asked): Promise<Asked> {
-  const isDue = asked.ending === undefined && endpoint.now() > deadlineOf(asked.request);
+  const isDue = asked.ending === undefined && (await endpoint.checkedNow()) > deadlineOf(asked.request);
   return isDue ? (await asker.reconcile(asked.request.statement.payload.key)).asked : asked;
 }
 

@@ -106,7 +106,7 @@ export class Reconciler {
     for (let devices: AgentAddress[] = []; ; ) {
       await this.#decisions.stored(devices);
       const stored = await this.#sentRequests.read(key);
-      const now = this.#endpoint.now();
+      const now = await this.#endpoint.checkedNow();
       const step = this.#planner.nextStep(stored, now);
       if (step === undefined) return this.#finishPass(key, stored, now);
       await this.#attempt(step, stored, closed);

@@ -175,7 +175,7 @@ export class Terms {
       if (user !== undefined) throw new ConclaveError("invalid-address", `${agent} is a device: ask ${user}`);
     }
     const files = await subject.attach(endpoint, signal);
-    const at = endpoint.now();
+    const at = await endpoint.checkedNow();
     const offsetMs = at - endpoint.clock.now();
     const expiresAt = this.#expiresAt + (Math.abs(offsetMs) < SAME_CLOCK_MS ? 0 : offsetMs);
     const request = await signStatement(endpoint, {

@@ -1,24 +1,12 @@
 /** A component must render again when a request arrives or ends. This hook subscribes it to the list of received requests. */
-import { useEndpoint } from "@conclave/client/react";
-import { useSyncExternalStore } from "react";
+import { useEndpoint, useLive } from "@conclave/client/react";
 import { approvals, type ApprovalsOptions } from "../deciding/approvals.js";
-import type { ApprovalsState } from "../deciding/list.js";
-
-const LOADING: ApprovalsState = {
-  isLoading: true,
-  isCatchingUp: true,
-  requests: [],
-  hasOlder: false,
-  loadOlder: async () => undefined,
-  historyError: undefined,
-};
-
-const loading = () => LOADING;
-const subscribeToNothing = () => () => undefined;
+import { type ApprovalsState, LOADING, WHEN_FAILED } from "../deciding/list.js";
 
 /**
  * Returns the requests for approval that this device has got, the newest first. It is loading until the endpoint is open and its store
- * has been read. Say "no requests" only once `isCatchingUp` is `false`. The options may be a new object at each render.
+ * has been read. Say "no requests" only once `isCatchingUp` is `false` and there is no `error`.
+ * The options may be a new object at each render.
  *
  * @example
  * ```ts
@@ -27,6 +15,5 @@ const subscribeToNothing = () => () => undefined;
  */
 export function useApprovals(options: ApprovalsOptions = {}): ApprovalsState {
   const endpoint = useEndpoint();
-  const list = endpoint && approvals(endpoint, options);
-  return useSyncExternalStore(list?.subscribe ?? subscribeToNothing, list?.get ?? loading, loading);
+  return useLive(endpoint && approvals(endpoint, options), LOADING, WHEN_FAILED);
 }

@@ -7,7 +7,7 @@
  * While a page shows the list, a `ClickGuard` disables the buttons of a row that has just moved.
  */
 import { type AgentAddress, ConclaveError } from "@conclave/client";
-import type { Live } from "@conclave/client/app";
+import type { Live, LoadState } from "@conclave/client/app";
 import {
   abortable,
   closingOf,
@@ -38,16 +38,14 @@ const CLOCKS_DIFFER_MS_MAX = 300_000;
 const RECEIPT_WAIT_MS = 30_000;
 
 /** A snapshot of {@link Approvals}. */
-export interface ApprovalsState {
-  /** `true` until the store has been read. */
-  readonly isLoading: boolean;
+export interface ApprovalsState extends LoadState {
   /**
    * `true` while requests or outcomes may be missing: the list or the first page of its `history` is loading, the endpoint is
    * connecting, or what came during an absence is still arriving.
    * Show the `requests`, but do not say "no requests" yet. A single new request does not set it.
    *
-   * It is `false` while the device is offline, so show the connection's state too. It also ends after 10 seconds without a sign of
-   * an asker.
+   * It is `false` while there is an `error` or the device is offline, so show both too. It also ends after 10 seconds without a sign
+   * of an asker.
    */
   readonly isCatchingUp: boolean;
   /** All open requests, and the 50 that ended last. The newest comes first, by the asker's time. */
@@ -62,6 +60,18 @@ export interface ApprovalsState {
    */
   readonly historyError: ConclaveError | undefined;
 }
+
+export const LOADING: ApprovalsState = {
+  isLoading: true,
+  error: undefined,
+  isCatchingUp: true,
+  requests: [],
+  hasOlder: false,
+  loadOlder: async () => undefined,
+  historyError: undefined,
+};
+
+export const WHEN_FAILED: Partial<ApprovalsState> = { isCatchingUp: false };
 
 /** The checked options of a list. */
 export interface Sources {
@@ -125,19 +135,12 @@ export class ApprovalList {
       history && new History(endpoint, receivedRequests, history, askers, this.#closed.signal, () => this.#refresh());
     this.#receivedRequests = receivedRequests;
     this.#receiver = new RequestReceiver(parts, from && new Set(from));
-    this.#live = new LiveValue<ApprovalsState>(
-      endpoint.log,
-      {
-        isLoading: true,
-        isCatchingUp: true,
-        requests: [],
-        hasOlder: false,
-        loadOlder: this.#loadOlder,
-        historyError: undefined,
-      },
-      () => this.#read(),
-      (refresh) => this.#watch(refresh),
-    );
+    this.#live = new LiveValue<ApprovalsState>(endpoint, {
+      initial: { ...LOADING, loadOlder: this.#loadOlder },
+      whenFailed: WHEN_FAILED,
+      read: () => this.#read(),
+      watch: (refresh) => this.#watch(refresh),
+    });
     this.approvals = {
       get: this.#live.get,
       load: async () => {
@@ -239,6 +242,7 @@ export class ApprovalList {
     this.#refreshWhenDue(requests, pollMs);
     return {
       isLoading: false,
+      error: undefined,
       isCatchingUp: (isCatchingUp || history?.isLoading === true) && !this.#closed.signal.aborted,
       requests,
       hasOlder: hasOlder || history?.hasOlder === true,

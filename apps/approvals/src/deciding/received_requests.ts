@@ -167,7 +167,7 @@ export class ReceivedRequests {
     if (endpoint.state.connection.isRetired) throw new ConclaveError("device-retired", "this device is retired");
     const problem = choice.edit && editProblem(request.statement.payload, choice.edit);
     if (problem) throw new ConclaveError("content-invalid", problem);
-    const at = endpoint.now();
+    const at = await endpoint.checkedNow();
     const fields = { kind: "decision", at: isoTime(at), request: request.hash, ...choice } as const;
     const decision = at > deadlineOf(request) ? undefined : await signStatement(endpoint, fields);
     if (decision && decisionProblem(request, decision) !== undefined) {

@@ -127,7 +127,7 @@ export class DeviceQueue {
     for await (const entry of this.#store.entriesIn(queueOf(box, device, kind))) {
       const payer = entry.waiting[device];
       if (payer === undefined) continue;
-      if (state === "retired" || isExpired(entry, this.#endpoint.now())) {
+      if (state === "retired" || isExpired(entry, await this.#endpoint.checkedNow())) {
         await this.#store.change(entry, (stored) => withoutDevice(stored, device));
         continue;
       }

@@ -168,14 +168,16 @@ export class Outbox {
   #take(event: EndpointEvent): void {
     if (event.kind === "post" && event.stage === "certified" && isAgent(event.address))
       void this.#inBackground(this.#certifiedBy(event.address));
-    if (event.kind === "connection" && event.state === "online") this.#resume(ENDED_BY.connection);
+    const isOnline = event.kind === "connection" && event.state === "online";
+    if (isOnline) this.#resume(ENDED_BY.connection);
     if (event.kind === "contacts" || (event.kind === "quota" && event.usedUpBy === null))
       this.#resume(ENDED_BY.contacts);
     if (event.kind === "missed") {
       this.#addressees.invalidate();
       this.#resume(ENDED_BY.missed);
     }
-    if (event.kind === "missed" || (event.kind === "value" && event.key.startsWith(OUTBOX_PREFIX)))
+    // A connection brings the deployment's time, and follows a sleep.
+    if (isOnline || event.kind === "missed" || (event.kind === "value" && event.key.startsWith(OUTBOX_PREFIX)))
       this.#timer.update();
     const user = event.kind === "value" ? userOfKey(event.key) : undefined;
     if (user !== undefined) void this.#inBackground(this.#listChanged(user));

@@ -48,7 +48,7 @@ export class RequestRefuser {
       return void endpoint.log.debug("request ignored", { ...ids, reason: "the post's author has not signed it" });
 
     const before = this.#kv.get<Refusals>(KEY) ?? NO_REFUSALS;
-    const at = endpoint.now();
+    const at = await endpoint.checkedNow();
     const { isAnswered, isReported, after } = planRefusal(before, standing === "stranger", at);
     if (isAnswered || isReported) this.#kv.put(KEY, after);
     if (isReported)

@@ -100,7 +100,9 @@ export class StatementReader {
   async acknowledge(signal: AbortSignal): Promise<void> {
     if (this.#endpoint.state.connection.isReadOnly) return;
     for await (const { message, acknowledge } of this.#reader.cursor().read({ follow: true, signal })) {
-      if (await this.tryTake(message, true)) await this.#reader.acknowledge({ acknowledge });
+      if (await this.tryTake(message, true))
+        // A full storage must not end this loop. The next `acknowledge` finds the post again.
+        await this.#reader.acknowledge({ acknowledge }).catch(this.#endpoint.log.onFailure("acknowledging posts"));
     }
   }
 

@@ -15,7 +15,8 @@ export class DueTimer {
   readonly #logFailure: (error: unknown) => undefined;
   readonly #runs = new CoalescingTask(() => this.#runDue());
   readonly #updates = new CoalescingTask(() => this.#setTimer());
-  #timer: { readonly dueAt: number; cancel(): void } | "stopped" | undefined;
+  /** `firesAt` is on the monotonic clock, as the timer is. A new offset of the clock, or a sleep, changes when the work is due there. */
+  #timer: { readonly firesAt: number; cancel(): void } | "stopped" | undefined;
 
   /** `work` must move or delete its target's index entry. Until it has, it is called again. */
   constructor(endpoint: ExtendedEndpoint, indexes: readonly string[], work: (target: string) => Promise<unknown>) {
@@ -49,7 +50,7 @@ export class DueTimer {
   }
 
   async *#dueTargets(): AsyncGenerator<string, undefined> {
-    const now = this.#endpoint.now();
+    const now = await this.#endpoint.checkedNow();
     for (const index of this.#indexes)
       for await (const entry of scan(this.#endpoint, index)) {
         if (timeIn(entry) > now) break;
@@ -60,14 +61,15 @@ export class DueTimer {
   /** The timer is never moved later, so constant changes cannot postpone overdue work. */
   async #setTimer(): Promise<void> {
     const first = Math.min(...(await Promise.all(this.#indexes.map((index) => firstTime(this.#endpoint, index)))));
-    const now = this.#endpoint.now();
-    const dueAt = first < now ? now + OVERDUE_WAIT_MS : first;
-    if (this.#timer === "stopped" || dueAt >= (this.#timer?.dueAt ?? Infinity)) return;
+    const now = await this.#endpoint.checkedNow();
+    const delayMs = first < now ? OVERDUE_WAIT_MS : first - now;
+    const firesAt = this.#endpoint.clock.monotonic() + delayMs;
+    if (this.#timer === "stopped" || firesAt >= (this.#timer?.firesAt ?? Infinity)) return;
     this.#timer?.cancel();
     const fire = (): void => {
       this.#timer = undefined;
       void this.run();
     };
-    this.#timer = { dueAt, cancel: this.#endpoint.clock.startTimer(fire, dueAt - now) };
+    this.#timer = { firesAt, cancel: this.#endpoint.clock.startTimer(fire, delayMs) };
   }
 }

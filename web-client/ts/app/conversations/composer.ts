@@ -64,8 +64,9 @@ export class Composer {
     }
     const stored = unsent.run(this.#address, async () => {
       await abortable(this.#roster.checkPosting(), signal);
+      const at = await endpoint.checkedNow();
       signal?.throwIfAborted();
-      const post = withContext(body, { at: endpoint.now(), after, ...(replyTo && { replyTo: replyTo.hash }) });
+      const post = withContext(body, { at, after, ...(replyTo && { replyTo: replyTo.hash }) });
       return writer.write(this.#address, post);
     });
     return writer.track(stored);

@@ -9,27 +9,24 @@ import { optionCheck } from "../../rules/util/options.js";
 import type { Live } from "../live/live.js";
 import { partsOf } from "../parts.js";
 import { parseAddress } from "./rules/address.js";
-import type { ConversationSummary } from "./rules/types.js";
+import type { ConversationsSnapshot } from "./rules/types.js";
 import type { ConversationsOptions, ConversationView } from "./types.js";
 
 const checkOptions = /* @__PURE__ */ optionCheck<ConversationsOptions>({ limit: true });
 
 /**
- * Lists an endpoint's conversations, the newest first, with strangers' invitations. The snapshot is `undefined` until the store has been
- * read. A subscriber to a long list gets its first 25 lines before the others.
+ * Lists an endpoint's conversations, the newest first, with strangers' invitations.
+ * A subscriber to a long list gets its first 25 lines before the others.
  *
  * A conversation's position follows the time that the author gave its newest post. If that time is missing or in the future, the time
  * at which the list first had the post is used. The list leaves out a blocked agent, and the own user's other devices.
  *
  * @example
  * ```ts
- * conversations(endpoint).subscribe((lines) => console.table(lines, ["members", "unread"]));
+ * conversations(endpoint).subscribe((list) => console.table(list.conversations, ["members", "unread"]));
  * ```
  */
-export function conversations(
-  endpoint: Endpoint,
-  options: ConversationsOptions = {},
-): Live<readonly ConversationSummary[] | undefined> {
+export function conversations(endpoint: Endpoint, options: ConversationsOptions = {}): Live<ConversationsSnapshot> {
   checkOptions(options);
   const { limit = Infinity } = options;
   if (typeof limit !== "number" || !(limit >= 1)) throw invalidOptions("`limit` is not a number of at least 1");

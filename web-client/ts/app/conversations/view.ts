@@ -7,7 +7,6 @@ import type { ExportedHistory, ExportOptions } from "../../endpoint/index.js";
 import { contentText } from "../../rules/content/text.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { Address, AgentAddress, Content, GroupAddress, Invitation, SentPost } from "../../rules/types.js";
-import { describeError } from "../../rules/util/foreign_error.js";
 import { bindMembers } from "../../rules/util/proxy.js";
 import { LiveValue } from "../live/live.js";
 import { acceptDevice } from "../users/devices.js";
@@ -52,7 +51,7 @@ export class View implements ConversationView {
   /** `written` is the address as the app gave it. */
   constructor(services: Services, written: Address) {
     bindMembers(this);
-    const { endpoint, catalog } = services;
+    const { endpoint } = services;
     const { address, sharedAddress } = addressesOf(written, endpoint.address);
     this.address = address;
     this.sharedAddress = sharedAddress;
@@ -61,13 +60,11 @@ export class View implements ConversationView {
     this.#timeline = new Timeline(services, address, endpoint.limits.rowsPerPage);
     this.#roster = new Roster(services, written);
     this.#composer = new Composer(services, address, this.#roster);
-    this.#live = new LiveValue(
-      endpoint.log,
-      LOADING,
-      () => this.#read().catch((thrown: unknown) => this.#failed(thrown)),
-      (refresh) => this.#watch(refresh),
-      () => catalog.refresh(),
-    );
+    this.#live = new LiveValue(endpoint, {
+      initial: LOADING,
+      read: () => this.#read(),
+      watch: (refresh) => this.#watch(refresh),
+    });
   }
 
   get isWatched(): boolean {
@@ -90,7 +87,7 @@ export class View implements ConversationView {
   }
 
   async load(): Promise<ConversationSnapshot> {
-    await this.#live.load();
+    await this.#load();
     return this.get();
   }
 
@@ -172,10 +169,12 @@ export class View implements ConversationView {
     return { at: named.position ?? position };
   }
 
-  #load(move: Move): Promise<ConversationSnapshot> {
+  async #load(move?: Move): Promise<ConversationSnapshot> {
     // Scrolling does not cancel a jump that waits for its read.
-    if (this.#move === "stay" || (move !== "older" && move !== "newer")) this.#move = move;
-    return this.#live.load();
+    if (move !== undefined && (this.#move === "stay" || (move !== "older" && move !== "newer"))) this.#move = move;
+    await this.#services.catalog.refresh();
+    // Expected: the error that the snapshot has now.
+    return this.#live.load().catch(() => this.#live.get());
   }
 
   #watch(refresh: () => void): () => void {
@@ -234,16 +233,6 @@ export class View implements ConversationView {
     if (delayMs < Infinity && this.isWatched && !closed.aborted)
       this.#cancelTimer = endpoint.clock.startTimer(() => this.#live.refresh(), delayMs);
     return awaited;
-  }
-
-  #failed(thrown: unknown): ConversationSnapshot {
-    const snapshot = this.#live.get();
-    if (this.#services.closed.aborted && !snapshot.isLoading) return snapshot;
-    const error =
-      thrown instanceof ConclaveError
-        ? thrown
-        : new ConclaveError("internal", describeError(thrown), { cause: thrown });
-    return { ...snapshot, isLoading: false, error };
   }
 
   #shownInvitation(invitation: Invitation, { members }: Reading): ConversationInvitation {

@@ -10,8 +10,9 @@ import { type Live, LiveValue } from "../live/live.js";
 import { type Affected, ALL, only } from "./changes.js";
 import { Lines } from "./lines.js";
 import { addressesOf } from "./rules/address.js";
+import { LOADING_LIST } from "./rules/loading.js";
 import { omitsDevice } from "./rules/membership.js";
-import type { ConversationSummary } from "./rules/types.js";
+import type { ConversationsSnapshot, ConversationSummary } from "./rules/types.js";
 import type { Services } from "./services.js";
 import { View } from "./view.js";
 
@@ -20,8 +21,6 @@ const IDLE_VIEWS_MAX = 32;
 const LISTS_MAX = 8;
 /** How many lines the first snapshot of a long list has. */
 const FIRST_LINES = 25;
-
-type Summaries = readonly ConversationSummary[] | undefined;
 
 /** The conversations whose state in `Endpoint.state` an event changes. */
 function affectedBy(event: EndpointEvent): Affected | undefined {
@@ -44,7 +43,7 @@ export class Views {
   readonly #services: Services;
   readonly #lines: Lines;
   /** By their limits, the least recently used first. */
-  readonly #lists = new Map<number, Live<Summaries>>();
+  readonly #lists = new Map<number, Live<ConversationsSnapshot>>();
   /** The least recently used first. */
   readonly #views = new Map<Address, View>();
 
@@ -60,7 +59,7 @@ export class Views {
     void this.#follow();
   }
 
-  list(limit: number): Live<Summaries> {
+  list(limit: number): Live<ConversationsSnapshot> {
     const list = this.#lists.get(limit) ?? this.#createList(limit);
     this.#lists.delete(limit);
     for (const unused of [...this.#lists.keys()].slice(0, -LISTS_MAX)) this.#lists.delete(unused);
@@ -93,25 +92,28 @@ export class Views {
     }
   }
 
-  #createList(limit: number): Live<Summaries> {
+  #createList(limit: number): Live<ConversationsSnapshot> {
     const { endpoint, changes, catalog } = this.#services;
-    const read = async (): Promise<Summaries> => {
+    const loaded = (lines: readonly ConversationSummary[]): ConversationsSnapshot => ({
+      isLoading: false,
+      error: undefined,
+      conversations: lines.slice(0, limit),
+    });
+    const read = async (): Promise<ConversationsSnapshot> => {
       const summaries: ConversationSummary[] = [];
       for await (const summary of this.#lines.read()) {
         if (summaries.push(summary) >= limit) break;
-        if (summaries.length === FIRST_LINES && list.get() === undefined) list.set([...summaries]);
+        if (summaries.length === FIRST_LINES && list.get().isLoading) list.set(loaded(summaries));
       }
-      return summaries;
+      return loaded(summaries);
     };
     // It begins with the last list's snapshot, so a page that asks for more lines does not flash.
-    const initial = [...this.#lists.values()].at(-1)?.get()?.slice(0, limit);
-    const list: LiveValue<Summaries> = new LiveValue<Summaries>(
-      endpoint.log,
-      initial,
+    const last = [...this.#lists.values()].at(-1)?.get() ?? LOADING_LIST;
+    const list: LiveValue<ConversationsSnapshot> = new LiveValue(endpoint, {
+      initial: { ...last, conversations: last.conversations.slice(0, limit) },
       read,
-      (refresh) => changes.watch(refresh),
-      () => catalog.refresh(),
-    );
-    return list;
+      watch: (refresh) => changes.watch(refresh),
+    });
+    return { get: list.get, subscribe: list.subscribe, load: () => catalog.refresh().then(list.load) };
   }
 }

@@ -3,14 +3,19 @@
  * snapshots, which fits React's `useSyncExternalStore` and Svelte's store contract.
  *
  * Snapshots use structural sharing (`keepUnchanged`), so a view can skip an unchanged part by comparing references.
+ *
+ * A page must never show a failure as a wait. So every snapshot has `isLoading` and `error`, and `LiveValue` sets them at each failure.
  */
-import type { Log } from "../../rules/log/log.js";
+import { closingOf, type ExtendedEndpoint } from "../../endpoint/index.js";
+import { ConclaveError, hasCode, storageFull } from "../../rules/errors.js";
+import { describeError } from "../../rules/util/foreign_error.js";
 import { tagOf } from "../../rules/util/kinds.js";
 import { bindMembers } from "../../rules/util/proxy.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
+import type { LoadState } from "./rules/load_state.js";
 
 /** A value that is kept current while it has a subscriber. */
-export interface Live<T> {
+export interface Live<T extends LoadState> {
   /** Returns the latest snapshot. It is the same object until something in it changes, and so is each of its parts. */
   get(): T;
   /** Calls `listener` at once with the latest snapshot, and then with each new one. Returns the function that stops it. */
@@ -46,32 +51,44 @@ export function keepUnchanged<T>(previous: unknown, next: T): T {
   return (isArray ? kept.map(([, value]) => value) : Object.fromEntries(kept)) as T;
 }
 
+/** How a {@link LiveValue} gets its snapshots. */
+export interface LiveSource<T> {
+  readonly initial: T;
+  /** The further fields that a failure sets, such as another flag that says "wait". */
+  readonly whenFailed?: Partial<T> | undefined;
+  read(): Promise<T>;
+  /** Runs when the first subscriber comes. Returns what to run when the last one leaves. */
+  watch(refresh: () => void): () => void;
+}
+
 /**
- * Implements {@link Live}. `watch` runs when the first subscriber comes, and returns what to run when the last one leaves. If `read`
- * fails, the snapshot stays, and only `load` reports the error. `load` first waits for `prepare`.
+ * Returns `snapshot` with an error. An equal error keeps its identity, so that a repeated failure renders nothing.
+ *
+ * @internal
  */
-export class LiveValue<T> implements Live<T> {
+export function withError<T extends LoadState>(snapshot: T, thrown: unknown, whenFailed?: Partial<T>): T {
+  const error =
+    thrown instanceof ConclaveError ? thrown : new ConclaveError("internal", describeError(thrown), { cause: thrown });
+  const isSame = snapshot.error?.code === error.code && snapshot.error.message === error.message;
+  return { ...snapshot, ...whenFailed, isLoading: false, error: isSame ? snapshot.error : error };
+}
+
+/** Implements {@link Live}. If a read or the endpoint fails, the snapshot keeps its data and gets the `error`. `load` then rejects. */
+export class LiveValue<T extends LoadState> implements Live<T> {
   #value: T;
-  readonly #log: Log;
-  readonly #reads: CoalescingTask<T>;
-  readonly #watch: (refresh: () => void) => () => void;
-  readonly #prepare: (() => Promise<void>) | undefined;
+  readonly #endpoint: ExtendedEndpoint;
+  readonly #source: LiveSource<T>;
+  readonly #reads = new CoalescingTask(() => this.#read());
   readonly #listeners = new Set<() => void>();
   #stopWatching: (() => void) | undefined;
+  /** What has ended the endpoint. */
+  #failure: ConclaveError | undefined;
 
-  constructor(
-    log: Log,
-    initial: T,
-    read: () => Promise<T>,
-    watch: (refresh: () => void) => () => void,
-    prepare?: () => Promise<void>,
-  ) {
-    this.#prepare = prepare;
+  constructor(endpoint: ExtendedEndpoint, source: LiveSource<T>) {
     bindMembers(this);
-    this.#log = log;
-    this.#value = initial;
-    this.#watch = watch;
-    this.#reads = new CoalescingTask(async () => this.set(await read()));
+    this.#endpoint = endpoint;
+    this.#source = source;
+    this.#value = source.initial;
   }
 
   get isWatched(): boolean {
@@ -88,7 +105,13 @@ export class LiveValue<T> implements Live<T> {
     own();
     this.#listeners.add(own);
     if (this.#stopWatching === undefined) {
-      this.#stopWatching = this.#watch(() => this.refresh());
+      const stop = this.#source.watch(() => this.refresh());
+      const following = new AbortController();
+      this.#stopWatching = () => {
+        following.abort();
+        stop();
+      };
+      void this.#follow(following.signal);
       this.refresh();
     }
     return () => {
@@ -98,14 +121,14 @@ export class LiveValue<T> implements Live<T> {
     };
   }
 
-  async load(): Promise<T> {
-    if (this.#prepare) await this.#prepare();
+  load(): Promise<T> {
     return this.#reads.run();
   }
 
   /** Reads the store, for a caller that does not wait. */
   refresh(): void {
-    this.#reads.run().catch(this.#log.onFailure("refreshing a snapshot"));
+    // Expected: the error that the snapshot has now.
+    this.#reads.run().catch(() => undefined);
   }
 
   /** Publishes a snapshot without a read. */
@@ -117,5 +140,41 @@ export class LiveValue<T> implements Live<T> {
       for (const listener of this.#listeners) queueMicrotask(() => this.#listeners.has(listener) && listener());
     }
     return this.#value;
+  }
+
+  async #read(): Promise<T> {
+    try {
+      const next = await this.#source.read();
+      // A read can succeed from caches alone.
+      if (this.#endpoint.state.connection.isStorageFull) throw storageFull();
+      if (this.#failure !== undefined) throw this.#failure;
+      return this.set(next);
+    } catch (thrown) {
+      this.#fail(thrown);
+      throw thrown;
+    }
+  }
+
+  /** Shows when the endpoint pauses for lack of room, when it goes on, and when it ends. */
+  async #follow(signal: AbortSignal): Promise<void> {
+    let wasFull = false;
+    for await (const event of this.#endpoint.events({ signal })) {
+      if (event.kind !== "connection") continue;
+      if (event.isStorageFull || wasFull) this.refresh();
+      wasFull = event.isStorageFull === true;
+    }
+    if (signal.aborted) return;
+    this.#failure = await this.#endpoint.closed;
+    this.#fail(await closingOf(this.#endpoint));
+  }
+
+  #fail(thrown: unknown): void {
+    // The app has closed the endpoint, which is no failure of a value that was read.
+    if (this.#failure === undefined && hasCode(thrown, "closed") && !this.#value.isLoading) return;
+    const before = this.#value.error;
+    const { error } = this.set(withError(this.#value, this.#failure ?? thrown, this.#source.whenFailed));
+    // A page may show no error. The others are the app's doing, or are in the log already.
+    if (error !== before && error !== this.#failure && hasCode(error, "internal", "corrupt", "persistence-failed"))
+      this.#endpoint.log.failed("refreshing a snapshot", error);
   }
 }

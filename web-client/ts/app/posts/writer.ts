@@ -1,5 +1,5 @@
 /**
- * A sign-out and `Endpoint.settled` wait for the posts that are being sent, and must overlook none. So a page, `serve` and packages such as
+ * A sign-out and `Endpoint.settled` also wait for the work that leads up to a post, and must overlook none. So a page, `serve` and packages such as
  * `@conclave/approvals` all write their posts through this class, into the engine's durable outbox. The engine does the rest: it sends,
  * retries and resumes after a crash.
  */

@@ -25,7 +25,7 @@ export type ConclaveProviderProps = (OpenOptions | { readonly endpoint: Endpoint
 export interface ConnectionState {
   /** `opening` until there is an endpoint. `failed` if opening has failed, or if the endpoint has ended. A `retired` device only reads its history. */
   readonly status: "opening" | "connecting" | "online" | "offline" | "retired" | "failed";
-  /** Why it has failed or is retired. If the error is `retryable`, the provider opens again by itself. */
+  /** Why it has failed, is retired, or is `offline` for lack of storage. If the error is `retryable`, the endpoint opens again by itself. */
   readonly error: Error | undefined;
   /** This agent, once it is open. */
   readonly address: AgentAddress | undefined;
@@ -72,7 +72,8 @@ export function ConclaveProvider(props: ConclaveProviderProps): ReactNode {
   return createElement(SessionContext.Provider, { value: session }, props.children);
 }
 
-function useSession<T>(select: (state: SessionState) => T): [T, Session] {
+/** @internal */
+export function useSession<T>(select: (state: SessionState) => T): [T, Session] {
   const session = useContext(SessionContext);
   if (session === undefined) throw invalidOptions("this hook needs a <ConclaveProvider> above it");
   const selected = useSyncExternalStore(
@@ -83,7 +84,7 @@ function useSession<T>(select: (state: SessionState) => T): [T, Session] {
   return [selected, session];
 }
 
-/** Returns the provider's endpoint, for what the other hooks do not cover. It is `undefined` while none is open. */
+/** Returns the provider's endpoint, for what the other hooks do not cover. It is `undefined` while none is open, and {@link useConnection} says why. */
 export function useEndpoint(): Endpoint | undefined {
   return useSession(({ endpoint }) => endpoint)[0];
 }

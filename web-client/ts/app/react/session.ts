@@ -4,7 +4,7 @@
  * failure. Start at `#run`.
  */
 import { closingOf, type Endpoint, startTimer } from "../../endpoint/index.js";
-import { ConclaveError, invalidOptions } from "../../rules/errors.js";
+import { ConclaveError, invalidOptions, storageFull } from "../../rules/errors.js";
 import type { ConnectionEvent } from "../../rules/events.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { isError } from "../../rules/util/kinds.js";
@@ -15,7 +15,7 @@ const RETRY_MS = { first: 1_000, longest: 30_000 };
 
 export type SessionState =
   | { readonly status: "opening"; readonly endpoint?: undefined; readonly error?: undefined }
-  | { readonly status: ConnectionEvent["state"]; readonly endpoint: Endpoint; readonly error?: undefined }
+  | { readonly status: ConnectionEvent["state"]; readonly endpoint: Endpoint; readonly error: Error | undefined }
   | { readonly status: "retired"; readonly endpoint: Endpoint; readonly error: Error }
   | { readonly status: "failed"; readonly endpoint?: undefined; readonly error: Error };
 
@@ -113,10 +113,17 @@ export class Session {
     if (!signal.aborted) this.#opened = endpoint;
     this.#failures = 0;
     for await (const _ of endpoint.events({ signal })) {
-      const { state, isRetired } = endpoint.state.connection;
-      if (signal.aborted || (isRetired ? "retired" : state) === this.#state.status) continue;
+      const { state, isRetired, isStorageFull } = endpoint.state.connection;
+      const hasError = isRetired === true || isStorageFull === true;
+      const isShown =
+        (isRetired ? "retired" : state) === this.#state.status && hasError === (this.#state.error !== undefined);
+      if (signal.aborted || isShown) continue;
       const error = isRetired && new ConclaveError("device-retired", "this device is retired");
-      this.#set(error ? { status: "retired", endpoint, error } : { status: state, endpoint });
+      this.#set(
+        error
+          ? { status: "retired", endpoint, error }
+          : { status: state, endpoint, error: isStorageFull && storageFull() },
+      );
     }
     if (signal.aborted) return this.#opener.reset && endpoint.close();
     return closingOf(endpoint);

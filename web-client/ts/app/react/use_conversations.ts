@@ -4,8 +4,8 @@ import { ConclaveError } from "../../rules/errors.js";
 import type { Address } from "../../rules/types.js";
 import { optionCheck } from "../../rules/util/options.js";
 import { conversation, conversations } from "../conversations/conversations.js";
-import { LOADING } from "../conversations/rules/loading.js";
-import type { ConversationSnapshot, ConversationSummary } from "../conversations/rules/types.js";
+import { LOADING, LOADING_LIST } from "../conversations/rules/loading.js";
+import type { ConversationSnapshot, ConversationsSnapshot } from "../conversations/rules/types.js";
 import type { ConversationActions, ConversationsOptions, ConversationView } from "../conversations/types.js";
 import { useEndpoint } from "./provider.js";
 import { useLive } from "./use_live.js";
@@ -18,10 +18,10 @@ export interface UseConversationOptions {
 
 const checkOptions = /* @__PURE__ */ optionCheck<UseConversationOptions>({ markRead: true });
 
-/** Returns the conversations, the newest first. It is `undefined` until they have been read. */
-export function useConversations(options: ConversationsOptions = {}): readonly ConversationSummary[] | undefined {
+/** Returns the conversations, the newest first. */
+export function useConversations(options: ConversationsOptions = {}): ConversationsSnapshot {
   const endpoint = useEndpoint();
-  return useLive(endpoint && conversations(endpoint, options), undefined);
+  return useLive(endpoint && conversations(endpoint, options), LOADING_LIST);
 }
 
 /** The actions of a component that has rendered this snapshot. */
@@ -69,7 +69,7 @@ export function useConversation(
     }
   }, [endpoint, address]);
   const snapshot = useLive(view, initial);
-  const actions = useMemo(() => actionsOf(view, snapshot), [view, snapshot.rows, initial]);
+  const actions = useMemo(() => actionsOf(view, snapshot), [view, snapshot.rows, snapshot.error]);
   const isDue = options.markRead === true && snapshot.unread > 0;
   useEffect(() => {
     if (!isDue || endpoint === undefined) return undefined;

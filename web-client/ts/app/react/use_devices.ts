@@ -6,6 +6,7 @@ import { invalidOptions } from "../../rules/errors.js";
 import { useMemo } from "react";
 import type { Endpoint } from "../../endpoint/index.js";
 import { type Live, LiveValue } from "../live/live.js";
+import type { LoadState } from "../live/rules/load_state.js";
 import type { AgentAddress } from "../../rules/types.js";
 import type { Device } from "../../rules/users/device_list.js";
 import { retireDevice } from "../retirement/retire_device.js";
@@ -24,33 +25,34 @@ export interface OwnDevice extends Device {
   readonly isCurrent: boolean;
 }
 
-/** The result of {@link useDevices}. */
-export interface DevicesState {
+/** The result of {@link useDevices}. It also has an `error` if the endpoint has no user. */
+export interface DevicesState extends LoadState {
   /** Oldest first; `undefined` until they are known. */
   readonly devices: readonly OwnDevice[] | undefined;
-  /** Why they are not known, for example because the endpoint has no user. */
-  readonly error: Error | undefined;
   /** Ends a device for good. See {@link app!retireDevice retireDevice}. */
   retire(device: AgentAddress): Promise<void>;
 }
 
 type OwnDevices = Omit<DevicesState, "retire">;
 
-const UNKNOWN: OwnDevices = { devices: undefined, error: undefined };
+const UNKNOWN: OwnDevices = { isLoading: true, devices: undefined, error: undefined };
 
 function ownDevices(endpoint: Endpoint): Live<OwnDevices> {
-  const read = (): Promise<OwnDevices> =>
-    listDevices(endpoint, endpoint.user, { maxAgeMs: MAX_AGE_MS }).then(
-      (all) => ({ ...UNKNOWN, devices: all.map((one) => ({ ...one, isCurrent: one.agent === endpoint.address })) }),
-      (error: Error) => ({ ...UNKNOWN, error }),
-    );
-  return new LiveValue(endpoint.log, UNKNOWN, read, (refresh) => {
-    const timer = setInterval(refresh, LOOKUP_EVERY_MS);
-    const stop = watchDevices(endpoint, (user) => user === endpoint.user && refresh());
-    return () => {
-      clearInterval(timer);
-      stop();
-    };
+  return new LiveValue(endpoint, {
+    initial: UNKNOWN,
+    async read() {
+      const all = await listDevices(endpoint, endpoint.user, { maxAgeMs: MAX_AGE_MS });
+      const devices = all.map((one) => ({ ...one, isCurrent: one.agent === endpoint.address }));
+      return { isLoading: false, error: undefined, devices };
+    },
+    watch(refresh) {
+      const timer = setInterval(refresh, LOOKUP_EVERY_MS);
+      const stop = watchDevices(endpoint, (user) => user === endpoint.user && refresh());
+      return () => {
+        clearInterval(timer);
+        stop();
+      };
+    },
   });
 }
 

@@ -1,10 +1,27 @@
-/** Every hook that follows a `Live` value must also work on a server, and before the endpoint has opened. They share this one. */
-import { useSyncExternalStore } from "react";
-import type { Live } from "../live/live.js";
+/**
+ * Every hook that follows a `Live` value must also work on a server, before the endpoint has opened, and when it cannot be opened. They
+ * share this one, and `tests/clients/source_rules.test.mjs` keeps out a hook that subscribes by itself.
+ */
+import { useMemo, useSyncExternalStore } from "react";
+import { type Live, withError } from "../live/live.js";
+import type { LoadState } from "../live/rules/load_state.js";
+import { useSession } from "./provider.js";
 
 const subscribeToNothing = () => () => undefined;
 
-/** Returns the latest snapshot, and `initial` on a server or without a value. Both arguments must stay the same between renders. */
-export function useLive<T>(live: Live<T> | undefined, initial: T): T {
-  return useSyncExternalStore(live?.subscribe ?? subscribeToNothing, live?.get ?? (() => initial), () => initial);
+/**
+ * Returns the latest snapshot of a live value, for a hook of your own. On a server or without a value, it returns `initial`. If the
+ * provider's endpoint has failed, it returns `initial` with that `error`, and with the fields of `whenFailed`.
+ *
+ * Keep the identity of all arguments between renders.
+ */
+export function useLive<T extends LoadState>(live: Live<T> | undefined, initial: T, whenFailed?: Partial<T>): T {
+  const [failure] = useSession(({ status, error }) => (status === "failed" ? error : undefined));
+  const failed = useMemo(() => failure && withError(initial, failure, whenFailed), [failure, initial, whenFailed]);
+  const snapshot = useSyncExternalStore(
+    live?.subscribe ?? subscribeToNothing,
+    live?.get ?? (() => initial),
+    () => initial,
+  );
+  return failed ?? snapshot;
 }

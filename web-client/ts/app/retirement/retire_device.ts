@@ -10,8 +10,9 @@ import { type CancelOptions, checkAgent, checkCancel, checkUser } from "../users
  * Ends a device of the endpoint's own user for good; by default this one. Safe to repeat. The device keeps its history until
  * `Endpoint.reset` is called there.
  *
- * - This device first sends its stored posts. If one has not left after 10 seconds, the call
+ * - This device first sends the posts of all earlier sends, in all its tabs. If one has not left after 10 to 20 seconds, the call
  *   fails with `delivery-pending`, and the device is not retired. A post that has left but is not certified may never be.
+ * - A send during the call either leaves too, or fails with `certification-unavailable`.
  * - A retired device still opens. Its `state.connection.isRetired` is set, and a send fails with `device-retired`.
  * - A group keeps the device as a member. A group of three then certifies no more posts. A larger one continues, and a modified
  *   client on the retired device can read it.
@@ -33,9 +34,10 @@ export async function retireDevice(
   const { directory, signOut } = partsOf(endpoint);
   // The deployment serves no call of a retired device, so it could not send its posts or end its pushes afterwards.
   const { push, connection } = endpoint.state;
-  if (agent === endpoint.address && !connection.isRetired) {
-    await signOut.prepare(options.signal);
+  const retire = () => directory.retire(user, agent, options.signal);
+  if (agent !== endpoint.address || connection.isRetired) return retire();
+  await signOut.run(async () => {
     if (push !== undefined) await endpoint.disablePush();
-  }
-  await directory.retire(user, agent, options.signal);
+    await retire();
+  }, options.signal);
 }

@@ -33,16 +33,29 @@ export class SignOut {
   }
 
   /**
-   * Resolves when every post of this agent has left, except in conversations that have ended.
+   * Calls `retire` when every post of this agent has left, except in conversations that have ended. From then on, every send of every
+   * tab is refused, unless `retire` fails.
    *
-   * @throws `delivery-pending` after 10 seconds, or the signal's reason.
+   * @throws `delivery-pending` if one of its two waits takes 10 seconds, the error of `retire`, or the signal's reason.
    * @internal
    */
-  async prepare(signal: AbortSignal | undefined): Promise<void> {
-    await Promise.all([...this.#others.map((wait) => wait(signal)), this.#untilLeft(signal)]);
+  async run(retire: () => Promise<void>, signal: AbortSignal | undefined): Promise<void> {
+    const { pendingSends, userRegistry } = this.#endpoint;
+    // This tab's work may still have to send, so the hold comes after it.
+    const ownWork = this.#untilLeft((late) => abortable(pendingSends.drained(), late), signal);
+    await Promise.all([...this.#others.map((wait) => wait(signal)), ownWork]);
+    const hold = new AbortController();
+    try {
+      await this.#untilLeft((late) => userRegistry.stopSending(hold.signal, late), signal);
+      await retire();
+    } catch (thrown) {
+      hold.abort();
+      throw thrown;
+    }
   }
 
-  async #untilLeft(outer: AbortSignal | undefined): Promise<void> {
+  /** Waits for `stored`, and then until the stored posts have left. */
+  async #untilLeft(stored: (signal: AbortSignal) => Promise<void>, outer: AbortSignal | undefined): Promise<void> {
     const endpoint = this.#endpoint;
     const ended = new Set<Address>();
     const unsent = () => endpoint.state.posts.find(({ stage, address }) => stage === "recorded" && !ended.has(address));
@@ -51,7 +64,7 @@ export class SignOut {
       return new ConclaveError("delivery-pending", message, { retryable: true });
     };
     await endpoint.clock.withDeadline({ ms: WAIT_MS, late }, outer, async (signal) => {
-      await abortable(endpoint.pendingSends.drained(), signal);
+      await stored(signal);
       for (let post = unsent(); post !== undefined; post = unsent()) {
         if (await this.#hasEnded(post.address)) ended.add(post.address);
         else await endpoint.clock.sleepOrThrow(POLL_MS, signal);

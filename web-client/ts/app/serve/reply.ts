@@ -51,7 +51,8 @@ export class Replier {
     const { address, hash } = this.#message;
     if ((await endpoint.findSent(address, hash)) !== undefined) return;
     const hasContext = typeof reply !== "string" && readContext(reply) !== undefined;
-    const content = hasContext ? reply : withContext(reply, { at: endpoint.now(), after: hash, replyTo: hash });
+    const at = await endpoint.checkedNow();
+    const content = hasContext ? reply : withContext(reply, { at, after: hash, replyTo: hash });
     await this.#writer.writeOnce(address, hash, content, signal);
     onStored(content);
   }

@@ -6,7 +6,7 @@
  * A connection runs one transaction at a time. If a worker ends with two, WebKit can keep one of them open, and every later page
  * then waits for it (https://bugs.webkit.org/show_bug.cgi?id=324094).
  */
-import { ConclaveError, type ErrorCode } from "../../rules/errors.js";
+import { ConclaveError, type ErrorCode, storageFull } from "../../rules/errors.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { isError } from "../../rules/util/kinds.js";
 import { RestartLimit } from "../../rules/util/restart_limit.js";
@@ -279,6 +279,8 @@ function abort(transaction: IDBTransaction): void {
 
 function throwTyped(cause: unknown, database?: string): never {
   if (cause instanceof ConclaveError) throw cause;
+  const code = (isError(cause) && CODES[cause.name]) || "persistence-failed";
+  if (code === "quota-exceeded") throw storageFull(cause);
   const message = describeError(cause) + (database === undefined ? "" : ` (in the database "${database}")`);
-  throw new ConclaveError((isError(cause) && CODES[cause.name]) || "persistence-failed", message, { cause });
+  throw new ConclaveError(code, message, { cause });
 }

@@ -39,11 +39,21 @@ const SQLITE = {
   notADatabase: "file is not a database",
 };
 
+/** `SQLITE_IOERR_SHMSIZE`: the index of the write-ahead log cannot grow. An opening on a full disk fails so, as a "disk I/O error". */
+const NO_ROOM_FOR_INDEX = 4874;
+
 /** Converts an error that occurred while using `file`. */
 export function storeError(file: string, cause: unknown): ConclaveError {
   if (cause instanceof ConclaveError) return cause;
-  const { code, message, errstr = message } = cause as NodeJS.ErrnoException & { readonly errstr?: string };
-  switch (Object.values(SQLITE).find((text) => errstr.startsWith(text)) ?? code) {
+  const {
+    code,
+    message,
+    errstr = message,
+    errcode,
+  } = cause as NodeJS.ErrnoException & { errstr?: string; errcode?: number };
+  const known =
+    errcode === NO_ROOM_FOR_INDEX ? SQLITE.full : Object.values(SQLITE).find((text) => errstr.startsWith(text));
+  switch (known ?? code) {
     case SQLITE.busy:
       return locked(`another process is using ${file}`);
     case SQLITE.full:

@@ -124,7 +124,11 @@ async function join<T extends object>(
   };
   onOpening({ phase: "waiting-for-store" });
   const client = await TabClient.open(
-    { ...tabOptions(host, settings, connection, onOpening), startWorker: startWorker?.(settings, log) },
+    {
+      ...tabOptions(host, settings, connection, onOpening),
+      startWorker: startWorker?.(settings, log),
+      waitsForRoom: host === browser,
+    },
     signal,
   );
   try {

@@ -18,6 +18,9 @@ import { describeError } from "../../rules/util/foreign_error.js";
 import { type EarlyAnswers, Feed, type FeedEvent, GET_INSTANCE } from "./feed.js";
 import { LimitWaits } from "./limit_waits.js";
 
+/** How long a post waits for the deployment's time, after the local clock has jumped. */
+const TIME_WAIT_MS = 2_000;
+
 /** A call that failed. */
 export interface Failed {
   /** `ErrorKind` in `src/transport/call.rs`. */
@@ -124,6 +127,15 @@ export class CoreTransport {
 
   reconnect_now(): void {
     this.connection.reconnectNow();
+  }
+
+  /** The deployment's time minus the local time, if it is known. If the local clock has jumped, it tries to measure again. */
+  clockOffsetMs(): Promise<number | undefined> {
+    return this.#proofs.checkedOffsetMs(() => {
+      const options = { isPublic: true, signal: AbortSignal.timeout(TIME_WAIT_MS) };
+      // Expected: a `CallFailure` or the timeout. The estimate then holds until the next response.
+      return callOnce(this.connection, GET_CONFIGURATION, {}, options).catch(() => undefined);
+    });
   }
 
   async #identifier(): Promise<string> {

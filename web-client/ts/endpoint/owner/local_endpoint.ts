@@ -11,7 +11,6 @@ import type { Handle } from "../../conclave_web_client.js";
 import type { Core } from "../module/core.js";
 import { fromCore } from "../module/core_errors.js";
 import { ConclaveError, hasCode } from "../../rules/errors.js";
-import type { SentPost } from "../../rules/types.js";
 import type { Host } from "../host/host.js";
 import type { SeedVault } from "../host/keys/seed_vault.js";
 import { loadStoreCore } from "../host/store_core.js";
@@ -32,6 +31,7 @@ import { isNewer, migrateValues, newerValues, readValuesVersion } from "./values
 import { OpenedReports } from "./opened_reports.js";
 import { PushReconciler } from "./push/reconciler.js";
 import type { Target } from "./push/recipient.js";
+import { Sends } from "./sends.js";
 import { untilSettled } from "./settled.js";
 import { CheckerPool, type StartThreads } from "./stored_records/pool.js";
 import { sweep } from "./sweep.js";
@@ -78,6 +78,7 @@ interface Context {
   readonly connection: Connection;
   readonly transport: CoreTransport;
   readonly push: PushReconciler;
+  readonly sends: Sends;
   /** Absent unless the agent is a device. */
   readonly openedReports: OpenedReports | undefined;
   readonly host: Host;
@@ -109,8 +110,15 @@ const choice = String as (value: unknown) => "accept" | "admit" | "know" | "bloc
  * change to a name, an argument or a result, raise `PROTOCOL` in `tabs/protocol.ts`.
  */
 export const OPERATIONS = {
-  send: operation([String, String, String, flag], (context, ...post) => send(context, ...post, undefined)),
-  sendOnce: operation([String, String, String, flag, String], send),
+  send: operation([String, String, String, flag], ({ sends, signal }, ...post) =>
+    sends.send([...post, undefined], signal),
+  ),
+  sendOnce: operation([String, String, String, flag, String], ({ sends, signal }, ...post) => sends.send(post, signal)),
+  // It has no answer, so that a tab repeats it to the next owner. It ends when the tab aborts it or is gone.
+  holdSends: operation([], async ({ sends, events, signal }): Promise<typeof OWNER_ENDED> => {
+    await sends.holdUntil(settlementOf(abortable(events.ended.promise, signal)));
+    return OWNER_ENDED;
+  }),
   findSent: operation([String, String], ({ handle }, to, key) => handle.find_sent(to, key)),
   // Reads an unacknowledged message for `Endpoint.inbox`, without taking it from the loop of `Endpoint.messages`.
   peek: operation([Number, flag, strings], (context, from, waits, authors) =>
@@ -122,7 +130,7 @@ export const OPERATIONS = {
   createUpload: operation([String, Number], ({ connection, signal }, digest, length) =>
     createUpload(connection, digest, length, signal),
   ),
-  drain: operation([], drain),
+  drain: operation([flag], drain),
   settled: operation([Number], async ({ handle, push, retired, signal }, quietMs) => {
     // A retired device has nothing to wait for.
     const quietFor = async (withStrangers: boolean) => (retired.aborted ? Infinity : handle.quiet_ms(withStrangers));
@@ -201,7 +209,7 @@ export const OPERATIONS = {
   ),
   // Ends the agent in this store for `Endpoint.move`. This is not the retirement of a user's device.
   retire: operation([String], ({ handle }, url) => handle.retire(url)),
-  clockOffset: operation([], ({ connection }) => connection.clockOffsetMs),
+  clockOffset: operation([], ({ transport }) => transport.clockOffsetMs()),
   statistics: operation([], ({ connection }) => connection.counters.get()),
   clearStatistics: operation([], ({ connection }) => connection.counters.clear()),
   wake: operation([], ({ handle }) => handle.wake()),
@@ -261,6 +269,7 @@ export async function openLocalEndpoint(
     handle,
     events,
     push,
+    sends: new Sends(handle, retired),
     openedReports,
     transport,
     connection: transport.connection,
@@ -295,6 +304,8 @@ export class LocalEndpoint {
       const error = fromCore(thrown);
       const { storage, failure } = this.#parts.events;
       if (error instanceof ConclaveError) storage.failed(error);
+      // The module wraps the failure to store a member's card.
+      if (hasCode(error, "persistence-failed") && hasCode(error.cause, "quota-exceeded")) throw error.cause;
       if (failure === undefined || !hasCode(error, "closed")) throw error;
       // A failure closes the store before the tabs learn of it. A call in between must name that failure, as later calls do.
       throw new ConclaveError(failure.code, failure.message, { retryable: false, cause: failure });
@@ -340,19 +351,6 @@ export class LocalEndpoint {
   }
 }
 
-/** Fails as soon as the agent is known to be retired, because no post can be certified after that. */
-async function send(
-  { handle, retired, signal }: Context,
-  ...post: [to: string, contentJson: string, postId: string, untilStored: boolean, key: string | undefined]
-): Promise<SentPost> {
-  try {
-    retired.throwIfAborted();
-    return await abortable(handle.send(...post, signal), retired);
-  } catch (thrown) {
-    throw retired.aborted ? new ConclaveError("device-retired", "this device is retired") : thrown;
-  }
-}
-
 /** Returns `undefined` if the signal aborts first. */
 async function awaitDelivery(
   { handle, events, signal }: Context,
@@ -366,9 +364,14 @@ async function awaitDelivery(
   return signal?.aborted ? undefined : OWNER_ENDED;
 }
 
-/** Resolves when everything is sent and the push subscriptions are current, or when nothing can be sent. */
-async function drain({ handle, events, push, signal }: Context): Promise<void> {
-  const isOffline = (): boolean => events.live.state().connection.state === "offline";
-  while (signal?.aborted !== true && !isOffline() && (await handle.has_unsent())) await sleep(DRAIN_POLL_MS);
-  if (!isOffline()) await push.flush();
+/**
+ * Resolves when the engine has sent everything, or when the agent is retired. Before a close, it also gives up while the endpoint is
+ * offline, and makes the push subscriptions current.
+ */
+async function drain({ handle, events, push, sends, retired, signal }: Context, isClosing: boolean): Promise<void> {
+  const state = () => events.live.state();
+  const givesUp = () => signal?.aborted || retired.aborted || (isClosing && state().connection.state === "offline");
+  while (!givesUp() && ((await sends.hasUnstored(state().posts)) || (await handle.has_unsent())))
+    await sleep(DRAIN_POLL_MS);
+  if (isClosing && !givesUp()) await push.flush();
 }

@@ -26,10 +26,10 @@ export class StorageUse {
     this.#emit = emit;
   }
 
-  /** Counts stored transitions, and refreshes the estimate when it is due. */
+  /** Counts stored transitions, and refreshes the estimate when it is due, or when this shows that the storage is no longer full. */
   stored(transitions: number): void {
     this.#transitions += transitions;
-    if (this.#transitions >= TRANSITIONS_BETWEEN) void this.refresh();
+    if (this.#transitions >= TRANSITIONS_BETWEEN || this.#latest.pressure === "full") void this.refresh();
   }
 
   /** Emits the host's storage estimate, if it gives one. Does nothing while another refresh is running. */

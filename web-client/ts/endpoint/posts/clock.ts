@@ -1,23 +1,33 @@
 /**
  * A device's clock can be wrong, so this gives a tab the deployment's time. Only the tab that runs the engine stays connected to the
- * deployment, so this asks that tab for the offset after each connection.
+ * deployment, so this asks that tab for the offset: after each connection, and after each jump of the local clock.
  */
 import type { EndpointClient } from "../tabs/endpoint_client.js";
-
-/** The deployment reports whole seconds, and late. So a smaller difference does not show that the local clock is wrong. */
-const OFFSET_MS_MIN = 5_000;
+import { ClockOffset, TOLERANCE_MS } from "../time/offset.js";
 
 /**
- * Returns a function that gives the time in milliseconds since the epoch.
+ * Returns `Endpoint.now` and `Endpoint.checkedNow`.
  *
  * @internal
  */
-export function deploymentClock(client: EndpointClient): () => number {
-  let offsetMs = 0;
-  const take = (measuredMs: number): void => void (offsetMs = Math.abs(measuredMs) < OFFSET_MS_MIN ? 0 : measuredMs);
+export function deploymentClock(client: EndpointClient): { now(): number; checkedNow(): Promise<number> } {
+  let asking: Promise<void> | undefined;
+  const ask = (): void => {
+    const take = offset.measure();
+    asking = client.call("clockOffset", []).then(take, client.log.onFailure("reading the clock offset"));
+  };
+  const offset = new ClockOffset(ask);
   client.watch((events) => {
-    if (events.some((event) => event.kind === "connection" && event.state === "online"))
-      client.call("clockOffset", []).then(take, client.log.onFailure("reading the clock offset"));
+    if (events.some((event) => event.kind === "connection" && event.state === "online")) ask();
   });
-  return () => Date.now() + offsetMs;
+  const now = (): number => {
+    const ms = offset.get() ?? 0;
+    return Date.now() + (Math.abs(ms) < TOLERANCE_MS ? 0 : ms);
+  };
+  const checkedNow = async (): Promise<number> => {
+    offset.get();
+    await asking;
+    return now();
+  };
+  return { now, checkedNow };
 }

@@ -25,13 +25,16 @@ export function alreadyListening(): ConclaveError {
   );
 }
 
-/** The endpoint has ended for this tab. */
+/** The endpoint has ended for this tab, or has paused. */
 export class Ended {
   /** The failure that ended it; `undefined` after `close`. */
   readonly failure: ConclaveError | undefined;
+  /** The endpoint will open again by itself. */
+  readonly isPause: boolean;
 
-  constructor(failure: ConclaveError | undefined) {
+  constructor(failure: ConclaveError | undefined, isPause = false) {
     this.failure = failure;
+    this.isPause = isPause;
   }
 
   /** The error for a call. `wasSent` means that an owner received the call and did not answer. */
@@ -45,8 +48,8 @@ export class Ended {
         { cause },
       );
     }
-    // Opening again may help, but repeating a call on this endpoint never does.
-    if (cause instanceof ConclaveError) return fromCore({ ...toCore(cause), retryable: false, cause });
+    // Opening again may help, but repeating a call on an endpoint that has ended never does.
+    if (cause instanceof ConclaveError) return fromCore({ ...toCore(cause), retryable: this.isPause, cause });
     if (cause !== undefined) return cause;
     return new ConclaveError("closed", reason);
   }

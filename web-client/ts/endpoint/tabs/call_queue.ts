@@ -20,6 +20,10 @@ interface Queued {
   attempt?: Promise<void>;
 }
 
+/** The calls of a loop over the deliveries wait for the end of a pause. Their failure would end a loop that nobody starts again. */
+const outlasts = ({ isPause }: Ended, operation: string, [, waits]: readonly unknown[]): boolean =>
+  isPause && (operation === "acknowledge" || (operation === "peek" && waits === true));
+
 export class CallQueue {
   readonly #unanswered = new Set<Queued>();
   #rpc: RpcClient | undefined;
@@ -28,7 +32,8 @@ export class CallQueue {
   /** Sends a call to the owner, and again to each next owner until one answers. */
   async call(operation: string, args: readonly unknown[], signal?: AbortSignal): Promise<unknown> {
     signal?.throwIfAborted();
-    if (this.#ended !== undefined) throw this.#ended.errorFor(operation, false);
+    if (this.#ended !== undefined && !outlasts(this.#ended, operation, args))
+      throw this.#ended.errorFor(operation, false);
     if (this.#unanswered.size >= IN_FLIGHT_MAX) throw tooManyCalls(operation);
     const { promise: answer, resolve, reject } = new Deferred<unknown>();
     const queued: Queued = { operation, args, signal, resolve, reject };
@@ -40,6 +45,7 @@ export class CallQueue {
   /** Sends every unanswered call to a new owner. */
   connect(rpc: RpcClient): void {
     this.#rpc = rpc;
+    if (this.#ended?.isPause) this.#ended = undefined;
     for (const queued of [...this.#unanswered]) this.#send(queued);
   }
 
@@ -48,10 +54,11 @@ export class CallQueue {
     this.#rpc = undefined;
   }
 
-  /** Fails every unanswered and every later call. The `RpcClient` must be disconnected already. */
+  /** Fails every unanswered and every later call; after a pause, only until {@link connect}. The `RpcClient` must be disconnected already. */
   end(ended: Ended): void {
     this.#ended = ended;
-    for (const { operation, attempt, reject } of this.#unanswered) {
+    for (const { operation, args, attempt, reject } of this.#unanswered) {
+      if (outlasts(ended, operation, args)) continue;
       // An answer that has just arrived wins: only the owner knows whether a post was stored.
       void Promise.resolve(attempt).then(() => reject(ended.errorFor(operation, attempt !== undefined)));
     }

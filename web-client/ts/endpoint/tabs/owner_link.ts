@@ -76,6 +76,16 @@ export class OwnerLink {
     this.#report("waiting");
   }
 
+  /** Fails the calls until the next {@link connect}, and tells the watchers why. The tab must be disconnected already. */
+  pause(full: Ended, delayMs: number): void {
+    this.#calls.end(full);
+    const since = Date.now();
+    const times = { since, nextAttemptAt: since + delayMs };
+    const detail = String(full.failure?.message);
+    for (const watcher of this.#watches.keys())
+      watcher([{ kind: "connection", state: "offline", detail, ...times, isStorageFull: true }]);
+  }
+
   /** Fails every unanswered and every later call. */
   end(ended: Ended): void {
     this.disconnect();

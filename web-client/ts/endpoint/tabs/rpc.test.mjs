@@ -103,7 +103,7 @@ describe("messages between tabs", () => {
         values: 5,
         operations:
           `acknowledge admitAddress agents arrivals checkRegistryKey choose choosePush clearStatistics clockOffset
-          contacts conversations createUpload drain findSent forget history invitations isRegistered isSigned
+          contacts conversations createUpload drain findSent forget history holdSends invitations isRegistered isSigned
           listValues markDue name next nudge peek preview principal pushRound pushServerKey pushTarget
           readState readValue refreshHeads registryKey reportedOpen retire safetyNumber scrub send
           sendOnce settled signHead signStatement statistics subscribe sweep timestamp unloadAll

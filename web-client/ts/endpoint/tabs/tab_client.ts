@@ -5,13 +5,14 @@
  * Every tab queues for the store's lock, so the platform picks the next owner as soon as the current one closes or crashes. `election.ts`
  * has the phases and makes the decisions, and this class carries them out. Start at `#visit`.
  */
-import { ConclaveError } from "../../rules/errors.js";
+import { ConclaveError, hasCode } from "../../rules/errors.js";
 import type { Log } from "../../rules/log/log.js";
 import type { Level } from "../../rules/log/logger.js";
 import { abortable, whenAborted } from "../../rules/util/abort.js";
 import { Deferred } from "../../rules/util/deferred.js";
 import { RestartLimit } from "../../rules/util/restart_limit.js";
 import { settlementOf } from "../../rules/util/settlement.js";
+import { backoffMs } from "../../rules/util/time.js";
 import type { Channel, Host, Peers } from "../host/host.js";
 import { locked } from "../host/lock.js";
 import { onResume, onSuspend } from "../host/page_lifecycle.js";
@@ -31,12 +32,17 @@ import { SubscriptionSlot } from "./subscription_slot.js";
 import type { Sharing } from "./welcome.js";
 import type { RunningWorker } from "./worker_host.js";
 
+/** The exponential backoff while the storage is full. Each attempt verifies the store again. */
+const FULL_RETRY_MS = { first: 1_000, longest: 30_000 };
+
 /** How a tab joins a store. */
 export interface TabOptions extends Sharing {
   readonly host: Host;
   /** The store's name. */
   readonly store: string;
   readonly log: Log;
+  /** Whether a full storage only pauses the endpoint. A worker ends, and its page pauses. */
+  readonly waitsForRoom?: boolean;
   /** Runs the endpoint in this context. Called with the store's lock held. */
   readonly run: (signal: AbortSignal) => Promise<LocalEndpoint>;
   /** Starts a worker that queues for the lock in place of this context. Gives `undefined` if no worker can run. */
@@ -57,6 +63,8 @@ export class TabClient implements EndpointClient {
   /** Runs the *visits*, one at a time. A visit lasts from joining the store until the tab closes, is suspended or restarts. */
   readonly #presence = new Presence((signal) => this.#visit(signal));
   readonly #restarts = new RestartLimit();
+  /** How many pauses have followed each other, and when the last one began. */
+  #pauses = { count: 0, at: 0 };
   readonly #stopWatchingPage: readonly (() => void)[];
   /** Each visit has its own search. */
   #search: OwnerSearch | undefined;
@@ -118,7 +126,7 @@ export class TabClient implements EndpointClient {
   /** Looks for the owner and queues for the lock, both at once, until the tab leaves the store. */
   #visit(signal: AbortSignal): Promise<unknown> {
     const fail = (failure: unknown): void => {
-      if (!signal.aborted) this.#end(failure as ConclaveError);
+      if (!signal.aborted) this.#fail(failure as ConclaveError);
     };
     const worker = Promise.resolve(this.#options.startWorker?.(signal));
     return Promise.all([this.#attach(worker, signal).catch(fail), this.#queueForLock(worker, signal).catch(fail)]);
@@ -195,7 +203,8 @@ export class TabClient implements EndpointClient {
 
     const failure = await ownership.ended(() => this.#stopServing());
     // A suspension interrupts the endpoint's writes. That failure is not the store's.
-    if (!signal.aborted || (failure !== undefined && signal.reason !== SUSPENDED)) this.#end(failure);
+    if (!signal.aborted) this.#fail(failure);
+    else if (failure !== undefined && signal.reason !== SUSPENDED) this.#end(failure);
   }
 
   #take(steps: readonly Step[]): void {
@@ -243,6 +252,22 @@ export class TabClient implements EndpointClient {
     this.#suspend();
     this.#presence.resumeAfter(delayMs);
     return true;
+  }
+
+  /**
+   * The engine has stopped. If the storage is full, the tab leaves the store and tries again later, for as long as it is open: the person
+   * can make room at any time, and no event reports that.
+   */
+  #fail(failure: ConclaveError | undefined): void {
+    if (!(this.#options.waitsForRoom && this.#link.wasEverConnected && hasCode(failure, "quota-exceeded")))
+      return this.#end(failure);
+    const at = performance.now();
+    const count = at - this.#pauses.at < 4 * FULL_RETRY_MS.longest ? this.#pauses.count + 1 : 1;
+    this.#pauses = { count, at };
+    const delayMs = backoffMs(FULL_RETRY_MS, count);
+    this.#suspend();
+    this.#link.pause(new Ended(failure, true), delayMs);
+    this.#presence.resumeAfter(delayMs);
   }
 
   /** Leaves the store. The locks, the worker and the database are released in the same event; see `page_lifecycle.ts`. */

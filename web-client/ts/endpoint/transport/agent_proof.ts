@@ -3,6 +3,7 @@
  * signs with the agent's key. This caches and renews it (docs/decisions/0013).
  */
 import { Deferred } from "../../rules/util/deferred.js";
+import { ClockOffset } from "../time/offset.js";
 import { isDeviceRetired, isProofRefused } from "./details.js";
 import { CallFailure, type End } from "./status.js";
 
@@ -20,8 +21,7 @@ export class ProofSource {
   /** The deployment's identifier, which every proof names. */
   #identifier: Promise<string> | undefined;
   #proof: { readonly text: string; readonly signedAt: number } | undefined;
-  /** The deployment's time minus the local time. */
-  #offsetMs = 0;
+  readonly #offset = new ClockOffset();
   #refusal = new Deferred<void>();
   readonly #retirement = new AbortController();
   /** Aborts when the deployment says that the agent is a retired device. The reason is the failure of all later calls. */
@@ -41,7 +41,7 @@ export class ProofSource {
       this.#identifier = undefined;
       throw thrown;
     }));
-    const now = Math.floor((Date.now() + this.#offsetMs) / 1_000);
+    const now = Math.floor((Date.now() + this.offsetMs) / 1_000);
     if (this.#proof === undefined || Math.abs(now - this.#proof.signedAt) >= RENEW_AFTER_SECONDS) {
       this.#proof = { text: sign(identifier, now), signedAt: now };
     }
@@ -50,13 +50,20 @@ export class ProofSource {
 
   /** The deployment's time minus the local time; 0 until the deployment has answered. */
   get offsetMs(): number {
-    return this.#offsetMs;
+    return this.#offset.get() ?? 0;
   }
 
-  /** Takes the deployment's time from a response, in seconds since the Unix epoch. */
-  readonly setTime = (seconds: number): void => {
-    this.#offsetMs = seconds * 1_000 - Date.now();
-  };
+  /** Like `offsetMs`, but `undefined` until the deployment has answered. After a jump of the local clock, it first waits for `call`. */
+  async checkedOffsetMs(call: () => Promise<unknown>): Promise<number | undefined> {
+    if (this.#offset.isEstimate()) await call();
+    return this.#offset.get();
+  }
+
+  /** Call this before a request. The result takes the deployment's time from its response, in seconds since the Unix epoch. */
+  timeTaker(): (seconds: number) => void {
+    const take = this.#offset.measure();
+    return (seconds) => take(seconds * 1_000 - Date.now());
+  }
 
   /**
    * Looks at the end of a call or stream. A refused proof is dropped, and the end becomes `unavailable`: the clock may have

@@ -322,7 +322,7 @@ export class Connection {
         ...caller,
         http: this.#shared.sender,
         socket: this.#duplex?.calls,
-        onTime: this.#proofs?.setTime,
+        onTime: this.#proofs?.timeTaker(),
         timeoutMs,
         expectedRouterInstance,
       };

@@ -93,7 +93,12 @@ export function printableAddress(address) {
  * @param {unknown} error
  */
 function innermost(error) {
-  let found = { code: "", text: "an error without a message" };
+  // A browser's error may have only its name.
+  const kind = Object(error).name;
+  let found = {
+    code: "",
+    text: typeof kind === "string" && /.Error$/.test(kind) ? kind : "an error without a message",
+  };
   for (let depth = 0, next = error; next !== undefined && next !== null && depth < DEPTH_MAX; depth += 1) {
     if (typeof next !== "object")
       return typeof next === "string" || depth === 0 ? { code: "", text: `${next}` } : found;

@@ -19,8 +19,8 @@ export const isArrayBuffer = (value: unknown): value is ArrayBuffer => tagOf(val
 export const isBlob = (value: unknown): value is Blob =>
   ["Blob", "File"].includes(tagOf(value)) || (hasMethod(value, "arrayBuffer") && hasMethod(value, "slice"));
 
-/** Also true for a `DOMException`. */
-export const isError = (value: unknown): value is Error => ["Error", "DOMException"].includes(tagOf(value));
+/** Also true for a `DOMException`, and for its subclasses, such as `QuotaExceededError`. */
+export const isError = (value: unknown): value is Error => /Error$|^DOMException$/.test(tagOf(value));
 
 /** Not a type guard: to TypeScript, any object is a module. */
 export const isModule = (value: unknown): boolean => tagOf(value) === "WebAssembly.Module";

@@ -1,5 +1,7 @@
-/** A page renders before the store is read, and a server has no store. Both show this snapshot. */
-import type { ConversationSnapshot } from "./types.js";
+/** A page renders before the store is read, and a server has no store. Both show these snapshots. */
+import type { ConversationSnapshot, ConversationsSnapshot } from "./types.js";
+
+export const LOADING_LIST: ConversationsSnapshot = { isLoading: true, error: undefined, conversations: [] };
 
 export const LOADING: ConversationSnapshot = {
   isLoading: true,

@@ -2,7 +2,7 @@
 import type { FilePart } from "../../../rules/content/read.js";
 import type { Party } from "../../../rules/content/statement.js";
 import type { ShownPart } from "../../../rules/content/text.js";
-import type { ConclaveError } from "../../../rules/errors.js";
+import type { LoadState } from "../../live/rules/load_state.js";
 import type { PostEvent } from "../../../rules/events.js";
 import type { Address, AgentAddress, Content, GroupAddress, HistoryEntry, UserAddress } from "../../../rules/types.js";
 import type { DeviceCheck, PostKind } from "../../users/rules/judgement.js";
@@ -83,15 +83,8 @@ export interface ConversationInvitation {
   readonly preview: string | undefined;
 }
 
-/** What the view of a conversation shows at one moment. */
-export interface ConversationSnapshot {
-  /** `true` until the store has been read once. */
-  readonly isLoading: boolean;
-  /**
-   * Why the last read failed. The other fields are then those of the read before. The code `not-a-member` means that the conversation
-   * is on another device of the own user.
-   */
-  readonly error: ConclaveError | undefined;
+/** What the view of a conversation shows at one moment. The `error` `not-a-member` means that it is on another device of the own user. */
+export interface ConversationSnapshot extends LoadState {
   /** The certified posts in their certified order, and then the posts that are announced or unsent. */
   readonly rows: readonly Row[];
   /** Whether {@link ConversationActions.loadOlder} finds more rows. */
@@ -120,6 +113,12 @@ export interface ConversationAddresses {
   readonly address: Address;
   /** The form that {@link addressWith} returns. It is the same for every member, so use it in links and in your database. */
   readonly sharedAddress: GroupAddress;
+}
+
+/** What the list of {@link conversations} shows at one moment. */
+export interface ConversationsSnapshot extends LoadState {
+  /** The newest first. It is empty while the list is loading. */
+  readonly conversations: readonly ConversationSummary[];
 }
 
 /** A line in the list of {@link conversations}. */

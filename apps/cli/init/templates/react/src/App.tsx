@@ -46,6 +46,7 @@ export function App({ user }: { user: string }) {
               {isBeyondRepair(error) && <Action run={reset}>Delete this device's history and start again</Action>}
             </div>
           )}
+          {status === "offline" && error && <p role="alert">{error.message}</p>}
           {status === "retired" && (
             <div role="alert" className="row">
               This device is retired. <Action run={reset}>Delete its history and start again</Action>
