@@ -1,20 +1,27 @@
 // Tests `enablePush` and `disablePush` against a deployment. A local server plays the webhooks and the browser's push service.
 
 import assert from "node:assert/strict";
+import { mkdtempDisposable } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import path from "node:path";
 import { after, before, test } from "node:test";
+import { addressWith } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
+import { handlePush } from "../../target/client-package/dist/service_worker.js";
 import { Deployment } from "../support/deployment.mjs";
 import { PushReceiver } from "../support/push.mjs";
 import { until } from "../support/until.mjs";
+import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
 let receiver, deployment, friend, witness, witnessHook;
 
-const open = (name, options) => Endpoint.open({ url: deployment.url, name, store: ":memory:", ...options });
+const open = (name, options) =>
+  Endpoint.open({ url: deployment.url, name, store: ":memory:", credential: PROGRAM_KEY, ...options });
 const settled = (endpoint) => endpoint.settled({ quietMs: 0 });
 
 before(async () => {
   receiver = await PushReceiver.start();
-  deployment = await Deployment.start({ shards: 1, variables: receiver.variables });
+  deployment = await Deployment.start({ shards: 1, variables: { ...WITH_USERS, ...receiver.variables } });
   [friend, witness, witnessHook] = [await open("friend"), await open("witness"), receiver.webhook()];
   await witness.accept(friend.address);
   await witness.enablePush({ url: witnessHook.url });
@@ -75,6 +82,50 @@ test("a person is notified of a contact's post, but of no own post, vote, strang
   await until("a push", () => made[0].received.length > 0);
   const notification = { title: "New message", navigate: "https://app.example/chat/inbox" };
   assert.deepEqual(made[0].payloads, [{ web_push: 8030, mutable: true, notification }]);
+});
+
+test("a known user's new browser notifies a person who is away, also in a group, and a stranger's does not", async (t) => {
+  const folder = await mkdtempDisposable(path.join(tmpdir(), "conclave-push-"));
+  t.after(() => folder.remove());
+  const placeOf = async (user, store) => ({
+    url: deployment.url,
+    store: path.join(folder.path, store),
+    credential: await loginOf(user),
+  });
+  const { made, target } = browser();
+  const showing = new Map();
+  globalThis.clients = { matchAll: async () => [] };
+  globalThis.registration = {
+    ...target.registration,
+    getNotifications: async () => [...showing.values()],
+    showNotification: async (title, options) =>
+      showing.set(options.tag, { title, ...options, close: () => showing.delete(options.tag) }),
+  };
+  const danas = await placeOf("dana", "dana");
+  {
+    await using dana = await Endpoint.open(danas);
+    await using bob = await Endpoint.open(await placeOf("bob", "old"));
+    await dana.accept(bob.address);
+    await dana.enablePush(target);
+  }
+  /** Writes to Dana from a new browser of a user. */
+  const write = async (user, text, others = []) => {
+    await using author = await Endpoint.open(await placeOf(user, text));
+    await author.send(await addressWith(author, ["user:dana", ...others]), text, { until: "stored" });
+    await author.settled({ quietMs: 500 });
+  };
+  await write("eve", "spam");
+  await laterPush();
+  assert.equal(made[0].received.length, 0);
+
+  await write("bob", "direct");
+  await until("a push", () => made[0].received.length > 0);
+  await write("bob", "group", [witness.address]);
+  await handlePush({ data: null, waitUntil() {} }, danas);
+  assert.deepEqual(Array.from(showing.values(), ({ title, body }) => `${title}: ${body}`).sort(), [
+    "bob: direct",
+    "bob: group",
+  ]);
 });
 
 test("with `invitations`, a stranger's invitation notifies a person who is away", async () => {

@@ -1,7 +1,9 @@
 //! The topic on which an agent receives invitations. Its bytes show its owner, so the backend can guard it without
 //! looking anything up.
 
-use crate::AgentId;
+use sha2::{Digest as _, Sha256};
+
+use crate::{AgentId, PrincipalId};
 
 /// The kind byte of a welcome topic, then the first 16 bytes of the SHA-256 of
 /// `org.social-harness/edge/v2/invitation-topic` and a zero byte. Another topic begins so with a chance of 2^-128.
@@ -21,10 +23,24 @@ pub fn owner(topic: &[u8]) -> Option<AgentId> {
     id.try_into().ok().map(AgentId::from_bytes)
 }
 
+/// The topic by which a browser allows a push for the invitations of `user`, or of anybody (decision 0062).
+///
+/// It only names an entry of an allowlist, and gets no envelopes. `key` is the secret of the browser's subscription to
+/// its invitation topic, so nobody else can compute it.
+pub fn allowing(key: &[u8; 42], user: Option<PrincipalId>) -> [u8; 33] {
+    let mut hash = Sha256::new();
+    hash.update(b"org.social-harness/edge/v2/allowed-inviter\0");
+    hash.update(key);
+    if let Some(user) = user {
+        hash.update(user.as_bytes());
+    }
+    let mut topic = [PREFIX[0]; 33];
+    topic[1..].copy_from_slice(&hash.finalize());
+    topic
+}
+
 #[cfg(test)]
 mod tests {
-    use sha2::{Digest as _, Sha256};
-
     use super::*;
 
     #[test]

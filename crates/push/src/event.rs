@@ -1,6 +1,7 @@
 //! Decides which envelopes are eligible for a push (PUSH-219), and which subscribers each one wakes (PUSH-230).
 
 use bytes::Bytes;
+use conclave_crypto::{PrincipalId, invitation_topic};
 use conclave_envelope::TopicKind;
 use conclave_proto::{
     conclave::internal::v1::{NewEnvelope, store_response::Receipt},
@@ -36,6 +37,9 @@ pub struct Event {
     /// What `sender_hmac` covers. A shard adds it for the hand-over, and does not store it twice.
     #[prost(bytes = "bytes", tag = "6")]
     data: Bytes,
+    /// See `NewEnvelope::inviter`.
+    #[prost(bytes = "bytes", tag = "7")]
+    inviter: Bytes,
 }
 
 impl Event {
@@ -66,7 +70,13 @@ impl Event {
             is_commit_or_proposal: envelope.is_commit_or_proposal,
             sender_hmac: sender_hmac.unwrap_or_default(),
             data: Bytes::new(),
+            inviter: envelope.inviter.clone(),
         })
+    }
+
+    /// The user who has published this invitation.
+    pub(crate) fn inviter(&self) -> Option<PrincipalId> {
+        self.inviter[..].try_into().ok().map(PrincipalId::from_bytes)
     }
 
     /// Whether the Dispatcher needs the envelope's body to recognise its sender.
@@ -101,6 +111,14 @@ pub(crate) struct Subscriber {
     pub(crate) epoch_base: u64,
     /// The keys of the epochs from `epoch_base` on, joined.
     pub(crate) keys: Bytes,
+}
+
+impl Subscriber {
+    /// The key of the allowlist, if this is a browser that has subscribed to its invitation `topic` with a key.
+    pub(crate) fn allowlist_key(&self, topic: &[u8]) -> Option<&[u8; HMAC_KEY_BYTES]> {
+        let applies = self.channel == Channel::WebPush && invitation_topic::owner(topic).is_some();
+        self.keys.first_chunk().filter(|_| applies)
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -169,6 +187,7 @@ mod tests {
             is_commit_or_proposal: false,
             sender_hmac: hmac(&KEY, &data).finalize().into_bytes().to_vec().into(),
             data: data.into(),
+            inviter: Bytes::new(),
         }
     }
 

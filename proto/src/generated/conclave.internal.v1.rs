@@ -241,6 +241,10 @@ pub struct NewEnvelope {
     pub is_commit_or_proposal: bool,
     #[prost(enumeration = "Retention", tag = "5")]
     pub retention: i32,
+    /// For a push: the principal of the logged-in user who publishes on an invitation topic. Otherwise empty. It is not stored with
+    /// the envelope.
+    #[prost(bytes = "bytes", tag = "6")]
+    pub inviter: ::prost::bytes::Bytes,
 }
 /// A condition for storing new envelopes on a topic. Ignored if the publish has no new envelope for that topic.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

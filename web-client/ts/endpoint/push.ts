@@ -16,7 +16,7 @@ export interface BrowserTarget {
   readonly registration: ServiceWorkerRegistration;
   /** The title of the notification that shows until the post is read, such as "New message". 1 to 256 bytes. */
   readonly title: string;
-  /** The page that a click opens, in the registration's origin. It may be relative to its scope. */
+  /** The page that a click opens, in the registration's origin. It may be relative to its scope. A post adds `#conversation=ADDRESS`. */
   readonly navigate: string | URL;
 }
 
@@ -32,7 +32,7 @@ export interface WebhookTarget {
 export interface PushOptions {
   /**
    * Also notifies a person of a stranger's invitation, at most once in 10 minutes. **Anybody can then wake that person.** The default
-   * is `false`. A webhook always gets invitations.
+   * is `false`. A known user's new device always notifies, and a webhook always gets invitations.
    */
   readonly invitations?: boolean;
 }

@@ -36,9 +36,14 @@ pub struct PushKey([u8; 42]);
 impl PushKey {
     /// Derives the key from the agent's secret. The backend learns it, but cannot link it to the key of another topic.
     pub fn derive(key: &AgentKey, topic: &ConversationTopic) -> Self {
+        Self::for_topic(key, topic.as_bytes())
+    }
+
+    /// Like [`derive`](Self::derive), for a topic of any kind.
+    pub fn for_topic(key: &AgentKey, topic: &[u8]) -> Self {
         let mut bytes = [0; 42];
         Hkdf::<Sha256>::new(None, &key.x25519_secret()[..])
-            .expand(&separated("push-key", &[topic.as_bytes()]), &mut bytes)
+            .expand(&separated("push-key", &[topic]), &mut bytes)
             .expect("42 bytes are within HKDF's limit");
         PushKey(bytes)
     }

@@ -3,8 +3,9 @@
 use conclave_conversation::binding::PushKey;
 use conclave_conversation::engine::{Accept, Choice, PushReceiver};
 use conclave_conversation::membership::Membership;
-use conclave_crypto::{AgentCard, invitation_topic};
+use conclave_crypto::{AgentCard, PrincipalId, invitation_topic};
 
+use super::users::world_of;
 use super::world::World;
 
 const PERSON: PushReceiver = PushReceiver::Person {
@@ -28,6 +29,11 @@ fn invitations(world: &World) -> Vec<u8> {
     invitation_topic::of(world.members[0].id()).to_vec()
 }
 
+fn allowing(world: &World, user: Option<PrincipalId>) -> Vec<u8> {
+    let key = PushKey::for_topic(&world.members[0].agent.key, &invitations(world));
+    invitation_topic::allowing(key.as_bytes(), user).to_vec()
+}
+
 #[test]
 fn a_stranger_wakes_a_program_at_once_and_a_person_only_once_accepted() {
     let mut world = World::new(2);
@@ -46,15 +52,26 @@ fn a_stranger_wakes_a_program_at_once_and_a_person_only_once_accepted() {
 fn a_person_who_wants_invitations_gets_the_invitation_topic_but_no_strangers_conversation() {
     let mut world = World::new(2);
     assert!(world.post(1, &world.everyone(), "hello"));
+    let wants_invitations = true;
     assert_eq!(
-        subscribed(
-            &world,
-            PushReceiver::Person {
-                wants_invitations: true
-            }
-        ),
-        [invitations(&world)]
+        subscribed(&world, PushReceiver::Person { wants_invitations }),
+        [invitations(&world), allowing(&world, None)]
     );
+}
+
+#[test]
+fn a_person_allows_the_invitations_of_a_known_user_until_a_block() {
+    let mut world = world_of(&["dana", "bob", "eve"]);
+    let with_bob = world.membership(&[0, 1]);
+    assert!(world.post(2, &world.membership(&[0, 2]), "hello"));
+    world.choose(0, Choice::Know(card(&world, 1)));
+    let bob = allowing(&world, card(&world, 1).user());
+    assert_eq!(
+        subscribed(&world, PERSON),
+        [invitations(&world), bob, topic(&world, &with_bob)]
+    );
+    world.choose(0, Choice::Block(card(&world, 1)));
+    assert!(subscribed(&world, PERSON).is_empty());
 }
 
 #[test]

@@ -187,7 +187,8 @@ fn the_own_user_is_known_cannot_be_blocked_and_wakes_nobody() {
         .engine(0)
         .push_topics(PushReceiver::Person { wants_invitations });
     let carols = world.keys(&world.membership(&[0, 2])).topic();
-    assert!(matches!(&topics[..], [only] if only.topic == carols.as_bytes()));
+    // The invitation topic and Carol's entry in its allowlist come first.
+    assert!(matches!(&topics[..], [_, _, only] if only.topic == carols.as_bytes()));
 }
 
 #[test]

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use conclave_sql::{Row, Sql, SqlError, Value};
 
-use super::{Dispatcher, counts::Counted, recipients};
+use super::{Dispatcher, allowlist::Allowlist, counts::Counted, recipients};
 use crate::{
     calls::HandOver,
     event::{Event, Subscriber, SubscriberFilter, Verdict, is_welcome},
@@ -23,12 +23,14 @@ pub const WAITING_MAX: u32 = 256;
 /// The `seq` of an open delivery.
 pub(super) const OPEN: u64 = 0;
 
-/// The subscribers of the topic `?1` that have no open delivery for it. `?2` is its kind byte.
+/// The subscribers of the topic `?1` that have no open delivery for it. `?2` is its kind byte. With `?4`, browsers are
+/// listed anyway: a known user's invitation must not wait behind a stranger's.
 const SUBSCRIBERS: &str = "SELECT id, is_web, start, include_commits, epoch_base, keys, welcome_ms, \
        (SELECT count(*) FROM (SELECT 1 FROM delivery WHERE delivery.recipient = recipient.id LIMIT ?3)) \
      FROM subscription CROSS JOIN recipient ON recipient.id = subscription.recipient \
-     WHERE subscription.topic = ?1 AND NOT EXISTS (SELECT 1 FROM delivery WHERE delivery.recipient = recipient.id \
-       AND delivery.topic = CASE is_web WHEN 0 THEN ?1 ELSE ?2 END AND seq = 0)";
+     WHERE subscription.topic = ?1 AND ((is_web AND ?4) \
+       OR NOT EXISTS (SELECT 1 FROM delivery WHERE delivery.recipient = recipient.id \
+         AND delivery.topic = CASE is_web WHEN 0 THEN ?1 ELSE ?2 END AND seq = 0))";
 
 const RESCHEDULE: &str = "UPDATE recipient \
      SET due_ms = max(rest_ms, (SELECT min(due_ms) FROM delivery WHERE recipient = ?1)) \
@@ -71,8 +73,22 @@ impl Dispatcher {
             &[Value::integer(last.event.sequence_id)?, topic.into()],
         )?;
         let mut suppressed = BTreeMap::new();
-        for row in sql.query(SUBSCRIBERS, &[topic.into(), kind.into(), WAITING_MAX.into()])? {
+        let has_inviter = events.iter().any(|event| event.inviter().is_some());
+        let parameters = [topic.into(), kind.into(), WAITING_MAX.into(), has_inviter.into()];
+        for row in sql.query(SUBSCRIBERS, &parameters)? {
             let (id, subscriber) = (row.blob(0)?, subscriber_of(&row)?);
+            if let Some(key) = subscriber.allowlist_key(topic) {
+                let start = seen.max(subscriber.start);
+                let invitations = events.iter().copied().filter(|event| event.sequence_id > start);
+                let allowlist = Allowlist::new(&id, key);
+                if let Some((kind, due_ms)) =
+                    allowlist.delivery(sql, invitations, now_ms, row.unsigned(6)?)?
+                {
+                    insert(sql, &id, &[kind as u8], OPEN, due_ms)?;
+                    self.reschedule(sql, &id)?;
+                }
+                continue;
+            }
             let (topic, room, due_ms) = match subscriber.channel {
                 Channel::Webhook => (topic, u64::from(WAITING_MAX) - row.unsigned(7)?, now_ms),
                 Channel::WebPush if is_welcome(topic) => (kind, 0, now_ms.max(row.unsigned(6)?)),

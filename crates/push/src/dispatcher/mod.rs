@@ -2,12 +2,14 @@
 //!
 //! - `recipients`, `subscriptions`: the RPCs, and the limits of each *account*, the caller who registered a recipient;
 //! - `fan_out`: turns a shard's envelopes into deliveries. Start here;
+//! - `allowlist`: whose invitations wake a browser;
 //! - `sending`: begins and ends attempts; `queue`: whose turn it is; `slots`: limits how many run at once;
 //! - `maintenance`: deletes expired recipients, and finds the topics that shards need not watch any more;
 //! - `schema`: the tables; `counts`: the metrics; `secrets`: the VAPID key, and the salt that hides accounts.
 //!
 //! Each method is one transaction. The caller must let nothing leave before that transaction is durable.
 
+mod allowlist;
 mod counts;
 mod fan_out;
 mod maintenance;

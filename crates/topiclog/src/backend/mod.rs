@@ -2,7 +2,7 @@
 //!
 //! - `admission`: checks and charges the caller of each request; `publish_cost` and `transfer` add its other costs;
 //! - [`publish`]: Publish; its [`validation`] reads stored state through [`histories`] and [`lookups`];
-//! - `invitations`: limits the size of an invitation;
+//! - `invitations`: limits the size of an invitation, and names its user for a push;
 //! - [`query`]: Query and QueryNewest;
 //! - [`inboxes`]: serves GetInboxIds;
 //! - `wallets`: VerifySmartContractWalletSignatures;

@@ -6,6 +6,7 @@ use conclave_envelope::{
     request::{AdmittedPublish, PublishFailure, publish::PUBLISH_ERROR_TYPE_URL},
 };
 use conclave_grpc_web::Status;
+use conclave_limits::Caller;
 use conclave_proto::{
     conclave::internal::v1::{NewEnvelope, StoreRequest, StoreResponse, store_response::Receipt},
     xmtp::backend::v1 as wire,
@@ -56,7 +57,10 @@ impl<P: Platform> Backend<P> {
         let conditions = self.rerouting(validate).await?;
         self.charge_wide_publish(&publish, context)?;
         let request = StoreRequest {
-            envelopes: publish.distinct().map(|(_, admitted)| to_new(admitted)).collect(),
+            envelopes: publish
+                .distinct()
+                .map(|(_, admitted)| to_new(admitted, &context.caller))
+                .collect(),
             expected_router_instance: context.expected_router_instance.clone(),
             preconditions: conditions.preconditions,
             claims: conditions.claims,
@@ -116,13 +120,14 @@ impl<P: Platform> Backend<P> {
     }
 }
 
-fn to_new(admitted: &Admitted) -> NewEnvelope {
+fn to_new(admitted: &Admitted, caller: &Caller) -> NewEnvelope {
     NewEnvelope {
         topic: Bytes::copy_from_slice(admitted.topic().as_bytes()),
         hash: Bytes::copy_from_slice(admitted.message_hash()),
         body: admitted.stored_bytes().clone(),
         is_commit_or_proposal: admitted.is_commit_or_proposal(),
         retention: admitted.retention().into(),
+        inviter: invitations::inviter(admitted, caller),
     }
 }
 

@@ -34,8 +34,10 @@ pub(super) const ASSOCIATION_TABLE: &str = "CREATE TABLE prepared_association (
     PRIMARY KEY (tx, position)
 ) WITHOUT ROWID";
 
+pub(super) const INVITER_COLUMN: &str = "ALTER TABLE prepared ADD COLUMN inviter BLOB NOT NULL DEFAULT x''";
+
 const INSERT: &str = "INSERT INTO prepared \
-     (tx, position, topic, hash, is_commit_or_proposal, retention, body) VALUES (?, ?, ?, ?, ?, ?, ?)";
+     (tx, position, topic, hash, is_commit_or_proposal, retention, body, inviter) VALUES (?, ?, ?, ?, ?, ?, ?, ?)";
 
 /// A prepared transaction's locks and size on this shard.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -92,6 +94,7 @@ pub(super) fn insert(
                 envelope.is_commit_or_proposal.into(),
                 Value::integer(envelope.retention)?,
                 Value::Blob(envelope.body.clone()),
+                Value::Blob(envelope.inviter.clone()),
             ],
         )?;
     }
@@ -114,7 +117,8 @@ pub(super) fn read(
 ) -> Result<(Vec<NewEnvelope>, Vec<Claim>), SqlError> {
     let tx = Value::from(transaction.to_bytes().as_slice());
     let envelopes = sql.query(
-        "SELECT topic, hash, is_commit_or_proposal, retention, body FROM prepared WHERE tx = ? ORDER BY position",
+        "SELECT topic, hash, is_commit_or_proposal, retention, body, inviter FROM prepared \
+         WHERE tx = ? ORDER BY position",
         std::slice::from_ref(&tx),
     )?;
     let claims = sql.query(
@@ -202,5 +206,6 @@ fn to_envelope(row: &Row) -> Result<NewEnvelope, SqlError> {
             found: "another number",
         })?,
         body: row.blob(4)?,
+        inviter: row.blob(5)?,
     })
 }

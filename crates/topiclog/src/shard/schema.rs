@@ -51,4 +51,5 @@ pub(super) const MIGRATIONS: &[Migration] = &[
     &[times::TABLE],
     super::push::TABLES,
     &[super::loan::TABLE],
+    &[prepared::INVITER_COLUMN],
 ];

@@ -1,10 +1,12 @@
 //! Tests which envelopes cause a push, what each answer does, and what push costs those who do not use it.
 
+use conclave_crypto::{AgentId, UserId, invitation_topic};
+use conclave_limits::{Caller, CallerId, Login};
 use conclave_proto::{
     conclave::push::v1::{GetKeyRequest, web_push_service::GetKey},
     xmtp::backend::v1::{
-        ClientEnvelope, GroupMessage, Subscription, client_envelope::Payload,
-        notification_service::UpdateSubscriptions,
+        ClientEnvelope, GroupMessage, PublishRequest, Subscription, client_envelope::Payload,
+        notification_service::UpdateSubscriptions, publish_service::Publish,
     },
 };
 use conclave_push::dispatcher::WAITING_MAX;
@@ -197,6 +199,44 @@ fn a_browser_gets_one_push_in_ten_seconds_and_always_the_last_and_none_for_progr
     publish_thrice(|text| welcome([1; 32], text));
     let times = Vec::from_iter(browser.arrivals().iter().map(|arrival| arrival.at_ms));
     assert_eq!(times, [1_000, 11_000, 1_001_000, 1_601_000]);
+}
+
+#[test]
+fn only_a_listed_users_invitation_wakes_a_browser_and_it_never_waits_behind_a_strangers() {
+    // With several shards, a publish that also has a post on each of them is prepared first.
+    for shards in [1, 4] {
+        let world = World::with(with_webhooks(shards));
+        let dana = AgentId::from_bytes([7; 16]);
+        let topic = invitation_topic::of(dana);
+        let user = |id: &str| id.parse::<UserId>().expect("a user id");
+        // Returns the number of pushes so far.
+        let invite = |browser: &Recipient<'_>, id: &str| {
+            let text = world.now_ns().to_string();
+            let mut envelopes = vec![welcome(topic[1..].try_into().expect("a key"), &text)];
+            envelopes.extend((0..shards).map(|shard| message(&group_on(&world, shard, 0), &text)));
+            let mut caller =
+                Caller::with_account(CallerId::api_key("app"), None).with_login(Login::User(user(id)));
+            caller.set_proven_agent(AgentId::from_bytes([8; 16]));
+            let request = PublishRequest { envelopes };
+            let published = call::<Publish>(&world.client(), &request, CallContext::of(caller));
+            world.run(published).expect("published");
+            world.advance_ms(30_000);
+            browser.arrivals().len()
+        };
+        let bob = invitation_topic::allowing(&KEY, Some(user("bob").principal_id()));
+        let mut browser = world.browser(1, &bob);
+        browser.caller.set_proven_agent(dana);
+        let with_key = Subscription {
+            hmac_keys: vec![KEY.to_vec().into()],
+            ..to(&topic)
+        };
+        browser.update(vec![with_key], &[]).expect("updated");
+        assert_eq!(["eve", "bob", "eve"].map(|id| invite(&browser, id)), [0, 1, 1]);
+
+        let anybody = invitation_topic::allowing(&KEY, None);
+        browser.update(vec![to(&anybody)], &[]).expect("updated");
+        assert_eq!(["eve", "eve", "bob"].map(|id| invite(&browser, id)), [2, 2, 3]);
+    }
 }
 
 #[test]

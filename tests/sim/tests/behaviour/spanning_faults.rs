@@ -393,7 +393,7 @@ fn damaged_prepared_rows_give_an_error_that_names_the_damage() {
     let (shard, group) = (ObjectName::Shard(1), group_on(&world, 1, 0));
     world.say(&group, "before");
     for number in 1..=2 {
-        let row = format!("x'{number:040x}', 0, x'00', zeroblob(32), 0, 1, x'00'");
+        let row = format!("x'{number:040x}', 0, x'00', zeroblob(32), 0, 1, x'00', x''");
         world.run_sql(shard, &format!("INSERT INTO prepared VALUES ({row})"));
     }
     let failure = world

@@ -5,10 +5,12 @@
  * The *plain* notification is the generic one that a push shows at once, before any post is fetched.
  */
 import type { Endpoint } from "../../endpoint/index.js";
+import { looksLikeDevice } from "../../rules/addresses.js";
 import { readContent } from "../../rules/content/read.js";
 import type { PostEvent } from "../../rules/events.js";
-import type { AgentAddress, Message, UserAddress } from "../../rules/types.js";
+import type { AgentAddress, Contact, Message, UserAddress } from "../../rules/types.js";
 import type { PostReader } from "../posts/reader.js";
+import { isLookupFailure } from "../users/directory.js";
 import type { Judge } from "../users/judge.js";
 
 const SEEN = "notifications/seen";
@@ -82,13 +84,47 @@ export async function unseenPosts(
   const { trusted, open } = (await findOpen?.(endpoint, known)) ?? { trusted: known };
 
   const passed = new Set(seen.hashes);
+  const posts = [...certified, ...unfinished].filter(({ hash }) => !passed.has(hash));
+  const shown = new Set([...trusted, ...(await otherDevicesOfKnownUsers(endpoint, contacts, posts))]);
   const announcements: Announcement[] = endpoint.state.invitations.length > 0 ? [{ kind: "plain" }] : [];
-  for (const post of [...certified, ...unfinished]) {
-    if (!passed.has(post.hash)) announcements.push(await announcementOf(post, judge, trusted, open));
+  for (const post of posts) {
+    if (!passed.has(post.hash)) announcements.push(await announcementOf(post, judge, shown, open));
     passed.add(post.hash);
   }
   await show({ ...summarize(announcements), open });
   await endpoint.values.put(SEEN, { from: cursor.position, hashes: unfinished.map(({ hash }) => hash) } satisfies Seen);
+}
+
+/**
+ * A user is known with all her devices, but `contacts` lists only those that have a direct conversation. This finds the others among the
+ * authors, such as a new browser that writes in a group. It compares their signed cards.
+ */
+async function otherDevicesOfKnownUsers(
+  endpoint: Endpoint,
+  contacts: readonly Contact[],
+  posts: readonly NewPost[],
+): Promise<AgentAddress[]> {
+  const listed = new Set(contacts.map(({ agent }) => agent));
+  const unlisted = posts.filter(({ author }) => looksLikeDevice(author) && !listed.has(author));
+  if (unlisted.length === 0) return [];
+  // A stranger's conversation causes no lookup.
+  const invited = new Set((await endpoint.invitations()).map(({ address }) => address));
+  const authors = new Set(unlisted.flatMap(({ address, author }) => (invited.has(address) ? [] : [author])));
+  if (authors.size === 0) return [];
+  const principalOf = (agent: AgentAddress) =>
+    endpoint.userRegistry.principalOf(agent).catch((thrown: unknown) => {
+      // Expected: the Registry does not answer. The post then keeps the plain notification.
+      if (!isLookupFailure(thrown)) throw thrown;
+    });
+  const users = new Set<unknown>();
+  for (const { agent, standing } of contacts)
+    if (standing === "known" && looksLikeDevice(agent)) users.add(await principalOf(agent));
+  const devices: AgentAddress[] = [];
+  for (const author of authors) {
+    const principal = await principalOf(author);
+    if (principal && users.has(principal)) devices.push(author);
+  }
+  return devices;
 }
 
 async function announcementOf(
@@ -101,7 +137,8 @@ async function announcementOf(
   if (!trusted.has(post.author)) return { kind: readContent(post.content).signal ? "none" : "plain" };
   const { kind, from, device } = await judge.check(post.address, post);
   if (kind === "signal") return { kind: "none" };
-  if (device !== "ok") return { kind: "plain" };
+  // If the Registry has not named the user, only the device's name is left, which means nothing to a person.
+  if (device !== "ok" || looksLikeDevice(from)) return { kind: "plain" };
   if (kind === "message" || open?.has(post.hash)) return { kind: "described", post, from };
   return { kind: open === undefined ? "plain" : "silent" };
 }

@@ -13,7 +13,7 @@ use crate::engine::topics::{Topics, Watched};
 pub enum PushReceiver {
     /// Each push shows a notification, so only conversations that the person or a contact chose may send one.
     Person {
-        /// Whether anybody's invitation wakes the person too.
+        /// Whether anybody's invitation wakes the person. A known user's always does.
         wants_invitations: bool,
     },
     /// It must sign and vote in every conversation that it reads, and a push disturbs nobody.
@@ -24,7 +24,7 @@ pub enum PushReceiver {
 pub struct PushTopic {
     /// The topic's bytes.
     pub topic: Vec<u8>,
-    /// Lets the backend leave out the agent's own posts. `None` for the invitation topic, where only others write.
+    /// Lets the backend leave out the agent's own posts. On the invitation topic, it turns on the allowlist.
     pub key: Option<PushKey>,
 }
 
@@ -36,17 +36,7 @@ impl Contacts {
         topics: &Topics,
         key: &AgentKey,
     ) -> Vec<PushTopic> {
-        let mut list = Vec::new();
-        if let PushReceiver::Program
-        | PushReceiver::Person {
-            wants_invitations: true,
-        } = receiver
-        {
-            list.push(PushTopic {
-                topic: invitation_topic::of(self.local_id).to_vec(),
-                key: None,
-            });
-        }
+        let mut list = self.invitation_topics(receiver, key);
         let waking = topics.iter().filter(|watched| self.may_wake(receiver, watched));
         for id in topics.by_priority(waking.map(Watched::id).collect()) {
             if let Some(keys) = topics.get(&id).and_then(Watched::keys) {
@@ -55,6 +45,29 @@ impl Contacts {
                     key: Some(PushKey::derive(key, &keys.topic())),
                 });
             }
+        }
+        list
+    }
+
+    /// The invitation topic and, for a person, the allowlist of those whose invitations wake her.
+    ///
+    /// A known user's new device shares no topic with us yet. Only the backend can tell its invitation from a stranger's
+    /// without waking the browser.
+    fn invitation_topics(&self, receiver: PushReceiver, key: &AgentKey) -> Vec<PushTopic> {
+        let topic = invitation_topic::of(self.local_id).to_vec();
+        let PushReceiver::Person { wants_invitations } = receiver else {
+            return vec![PushTopic { topic, key: None }];
+        };
+        let key = PushKey::for_topic(key, &topic);
+        let anybody = wants_invitations.then_some(None);
+        let mut list = Vec::new();
+        for user in anybody.into_iter().chain(self.tracker.welcome_users().map(Some)) {
+            let topic = invitation_topic::allowing(key.as_bytes(), user).to_vec();
+            list.push(PushTopic { topic, key: None });
+        }
+        if !list.is_empty() {
+            let key = Some(key);
+            list.insert(0, PushTopic { topic, key });
         }
         list
     }

@@ -195,6 +195,18 @@ impl UsageTracker {
         self.parties.devices()
     }
 
+    /// The other users who are known, and whose quota has room.
+    pub(super) fn welcome_users(&self) -> impl Iterator<Item = PrincipalId> {
+        self.totals.values().filter_map(|row| {
+            let Some(Party::User(user)) = row.party else {
+                return None;
+            };
+            let usage = self.usage_from(row);
+            let is_welcome = usage.standing == Standing::Known && !usage.is_used_up();
+            (is_welcome && Some(user) != self.own_user).then_some(user)
+        })
+    }
+
     pub(super) fn strangers(&self) -> Strangers {
         self.totals
             .get(&None)

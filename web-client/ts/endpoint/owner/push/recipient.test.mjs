@@ -244,3 +244,13 @@ test("a dropped webhook is reported once, and a dropped browser until it has ano
   assert.equal((await recipient.update()).code, "target-gone");
   await world.enabled({ ...BROWSER, url: "https://push.example/b" });
 });
+
+test("a browser that stops allowing anybody's invitation subscribes again, so that the backend has the key of its allowlist", async () => {
+  const world = new World();
+  world.wanted = range(1);
+  const recipient = await world.enabled({ ...BROWSER, requests: true });
+  const before = world.rounds.get(topic(0));
+  await recipient.enable(BROWSER);
+  await recipient.update();
+  assert.ok(world.rounds.get(topic(0)) > before);
+});

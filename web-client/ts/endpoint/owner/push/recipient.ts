@@ -102,6 +102,8 @@ export interface Dependencies {
 
 const random = (): string => toBase64url(crypto.getRandomValues(new Uint8Array(32)));
 
+const allowsAnybody = (target: Target | undefined): boolean => target?.kind === "webhook" || target?.requests === true;
+
 /** Call one method at a time. */
 export class Recipient {
   readonly #deps: Dependencies;
@@ -146,8 +148,10 @@ export class Recipient {
     const isGone = problem?.code === "target-gone" && before?.url === target.url;
     const isSame = problem === undefined && JSON.stringify(before) === JSON.stringify(target);
     if (isSame || isGone) return;
+    // The invitation topic may have been subscribed to without the key of its allowlist, so that anybody could wake the browser.
+    const round = this.#row.round + Number(allowsAnybody(before) && !allowsAnybody(target));
     // After disabling, `Unregister` comes first (PUSH-266).
-    await this.#save({ target, problem: undefined, phase: phase === "stale" ? phase : "retargeted" });
+    await this.#save({ target, round, problem: undefined, phase: phase === "stale" ? phase : "retargeted" });
   }
 
   /** Stores that pushes should end. {@link update} tells the backend. */
