@@ -79,16 +79,9 @@ export class Endpoint extends EndpointBase {
    * Later calls reject with the class, code and message of that failure.
    */
   readonly closed: Promise<ConclaveError | undefined>;
-  /**
-   * Returns the time for {@link withContext}, in milliseconds since the epoch. Once connected, it follows the deployment's clock, also
-   * when the local clock is set. Only a local clock that is set ahead misleads it, from the next call until the deployment has answered.
-   */
+  /** Returns the time for {@link withContext}, in milliseconds since the epoch. Once connected, it follows the deployment's clock. */
   readonly now: () => number;
-  /**
-   * Like `now`, for a time that is signed or that ends something. If the local clock has jumped, it first asks the deployment.
-   *
-   * @internal
-   */
+  /** @internal */
   readonly checkedNow: () => Promise<number>;
   /** @internal */
   readonly clock = new Clock();
