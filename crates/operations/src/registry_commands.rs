@@ -48,6 +48,7 @@ pub fn handle(
         }
         Command::Step(Step::Keys) => json!({
             "firstKey": registry.signer().thumbprint_uri(),
+            "isPinned": registry.is_pinned(),
             "configuredKey": registry.configured_key().map(|key| key.thumbprint_uri()),
         }),
         Command::NameToken { name, seconds } => {
@@ -79,12 +80,19 @@ fn describe(device: &Device) -> Value {
     })
 }
 
-/// Checks a restore for a seed that the deployment lacks. Calls no object, because the Registry may be
-/// damaged or stopped.
+/// Checks a restore for a key that is not the pinned one, and for a seed that the deployment lacks. Calls no object,
+/// because the Registry may be damaged or stopped.
 ///
 /// # Errors
 /// FAILED_PRECONDITION if the restored Registry would not open.
-pub fn check_seed(configuration: &RegistryConfiguration, plan: &RestorePlan) -> Result<(), Status> {
+pub fn check_keys(configuration: &RegistryConfiguration, plan: &RestorePlan) -> Result<(), Status> {
+    if let Some(first_key) = plan.first_key.as_deref()
+        && let Some(pinned) = configuration.pin_against(first_key)
+    {
+        return Err(Status::failed_precondition(format!(
+            "the backup has the key {first_key}, but CONCLAVE_REGISTRY_KEY is {pinned}"
+        )));
+    }
     let Some(needed) = plan.configured_key.as_deref() else {
         return Ok(());
     };

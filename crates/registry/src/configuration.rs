@@ -88,6 +88,9 @@ pub struct RegistryConfiguration {
     pub signing_seed: Option<[u8; 32]>,
     /// The seed of the key that the next rotation moves to.
     pub next_seed: Option<[u8; 32]>,
+    /// The thumbprint URI of the first key. If set, the Registry has run before: it opens only a storage with that key, and
+    /// creates none.
+    pub pinned_key: Option<String>,
     /// A shared token that an agent must present to register, unless it has a one-time token.
     pub admission_token: Option<AdmissionToken>,
     /// Who may register a name.
@@ -104,6 +107,12 @@ impl RegistryConfiguration {
         let seeds = [self.signing_seed, self.next_seed].into_iter().flatten();
         seeds.map(|seed| conclave_crypto::AgentKey::from_seed(seed).public_key())
     }
+
+    /// Returns the pinned key if it is not `first_key`, which is a thumbprint URI.
+    #[must_use]
+    pub fn pin_against(&self, first_key: &str) -> Option<&str> {
+        self.pinned_key.as_deref().filter(|pinned| *pinned != first_key)
+    }
 }
 
 impl Default for RegistryConfiguration {
@@ -111,6 +120,7 @@ impl Default for RegistryConfiguration {
         Self {
             signing_seed: None,
             next_seed: None,
+            pinned_key: None,
             admission_token: None,
             policy: NamePolicy::Open,
             reserved_names: RESERVED_NAMES_DEFAULT.map(str::to_owned).to_vec(),
@@ -124,6 +134,7 @@ impl fmt::Debug for RegistryConfiguration {
         formatter
             .debug_struct("RegistryConfiguration")
             .field("signing_seed", &self.signing_seed.map(|_| "…"))
+            .field("pinned_key", &self.pinned_key)
             .field("admission_token", &self.admission_token)
             .field("policy", &self.policy)
             .field("reserved_names", &self.reserved_names)

@@ -98,7 +98,7 @@ impl<S: Sql> Registry<S> {
     ///
     /// # Errors
     /// Fails without writing if a required seed is missing, the storage has another signer or wire version or a later
-    /// schema, or SQL fails.
+    /// schema, the storage is empty although a key is pinned, or SQL fails.
     pub fn open(
         sql: S,
         configuration: RegistryConfiguration,
@@ -135,6 +135,11 @@ impl<S: Sql> Registry<S> {
     /// The first key and its successors. Every card is signed with one of them.
     pub fn keys(&self) -> RegistryKeys {
         self.signers.borrow().keys.clone()
+    }
+
+    /// Whether the configuration names the first key, so that a loss of the storage would not start a new Registry.
+    pub fn is_pinned(&self) -> bool {
+        self.configuration.pinned_key.is_some()
     }
 
     /// The newest key, if its seed is configured. A copy of the database cannot be opened without that seed.

@@ -2,6 +2,8 @@
 //!
 //! A database is bound to one signer and one wire version when it is created. Clients pin that signer, so only a signed
 //! rotation can bring in another key.
+//!
+//! An empty database is new, or it has lost its data. Only the configuration can tell which: with a pinned key, it is lost.
 
 use crate::{RegistryConfiguration, rotation::Signers};
 use conclave_crypto::{AgentKey, Randomness, WireVersion, randomness::random_array};
@@ -62,6 +64,21 @@ const TABLES: Migration = &[
 /// Why a Registry does not open.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RegistryOpenError {
+    /// The storage is empty, although a key is pinned.
+    #[error(
+        "the storage is empty, but CONCLAVE_REGISTRY_KEY is set. Restore a backup. Only for a new deployment, leave that variable empty"
+    )]
+    Lost,
+    /// The storage's first key is not the pinned one.
+    #[error(
+        "the storage has the key {stored}, but CONCLAVE_REGISTRY_KEY is {pinned}. Restore a backup, or correct that variable"
+    )]
+    PinMismatch {
+        /// The thumbprint URI of the storage's first key.
+        stored: String,
+        /// The thumbprint URI in the configuration.
+        pinned: String,
+    },
     /// The storage was created with another signer.
     #[error(
         "the storage belongs to the signer {stored}, but the configured seed is that of {configured}. Put the old seed back; \
@@ -113,8 +130,16 @@ pub(crate) fn open<S: Sql>(
         let foundation = sql.query("SELECT wire_version, signer FROM foundation", &[])?;
         let first_thumbprint = match foundation.first() {
             Some(foundation) => check(foundation, wire_version)?,
+            // Also with a seed: a new Registry would give away every name, and take back every retired device.
+            None if configuration.pinned_key.is_some() => return Err(RegistryOpenError::Lost),
             None => create(sql, configuration.signing_seed, wire_version, randomness)?,
         };
+        if let Some(pinned) = configuration.pin_against(&first_thumbprint) {
+            return Err(RegistryOpenError::PinMismatch {
+                stored: first_thumbprint,
+                pinned: pinned.to_owned(),
+            });
+        }
         Signers::load(sql, &first_thumbprint, configuration)
     })
 }

@@ -97,6 +97,16 @@ pub(crate) fn seed(value: &str) -> Result<[u8; 32], String> {
     base64url::decode_array(value).map_err(|_| "is not 32 bytes as unpadded base64url".to_owned())
 }
 
+/// Parses the thumbprint URI of a key (RFC 9278), or an empty string for none.
+pub(crate) fn thumbprint_uri(value: &str) -> Result<Option<String>, String> {
+    let thumbprint = value.strip_prefix("urn:ietf:params:oauth:jwk-thumbprint:sha-256:");
+    match thumbprint.map(base64url::decode_array::<32>) {
+        Some(Ok(_)) => Ok(Some(value.to_owned())),
+        _ if value.is_empty() => Ok(None),
+        _ => Err("is not a thumbprint URI, as `conclave operate backup` prints it".to_owned()),
+    }
+}
+
 /// Parses a value whose type has its own parser.
 pub(crate) fn typed<T: FromStr<Err: Display>>(value: &str) -> Result<T, String> {
     T::from_str(value).map_err(|error| error.to_string())

@@ -119,6 +119,10 @@ fn a_value_that_is_no_value_is_refused_by_the_name_of_its_variable() {
         ("CONCLAVE_CHAIN_1_RPC_URL", "node.example"),
         ("CONCLAVE_RESTORED", "in two words"),
         ("CONCLAVE_REGISTRY_SEED", "short"),
+        (
+            "CONCLAVE_REGISTRY_KEY",
+            "urn:ietf:params:oauth:jwk-thumbprint:sha-256:short",
+        ),
         ("CONCLAVE_REGISTRY_POLICY", "closed"),
         ("CONCLAVE_REGISTRY_POLICY", "claim:sub"),
         ("CONCLAVE_REGISTRY_POLICY", "user:sub"),

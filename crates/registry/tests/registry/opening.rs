@@ -95,6 +95,32 @@ fn a_storage_of_another_signer_is_refused() {
 }
 
 #[test]
+fn with_a_pinned_key_only_the_storage_of_that_key_opens_and_none_is_created() {
+    let file = File::new("pinned");
+    let uri_of = |number| key(number).public_key().thumbprint_uri();
+    let open = |pinned| {
+        let configuration = RegistryConfiguration {
+            signing_seed: Some([1; 32]),
+            pinned_key: Some(uri_of(pinned)),
+            ..RegistryConfiguration::default()
+        };
+        Registry::open(file.database(), configuration, &mut SeededRandomness::new(1))
+    };
+    // The first refusal must leave nothing that the second attempt could open.
+    assert_eq!(open(1).unwrap_err(), RegistryOpenError::Lost);
+    assert_eq!(open(1).unwrap_err(), RegistryOpenError::Lost);
+    file.open(Some([1; 32]), 1).unwrap();
+    assert!(open(1).unwrap().is_pinned());
+    assert_eq!(
+        open(2).unwrap_err(),
+        RegistryOpenError::PinMismatch {
+            stored: uri_of(1),
+            pinned: uri_of(2),
+        }
+    );
+}
+
+#[test]
 fn a_minted_signer_is_not_replaced_by_a_configured_one() {
     let file = File::new("minted-then-configured");
     let minted = file.open(None, 1).unwrap().signer();

@@ -278,6 +278,9 @@ pub(super) const NAMED: &[(&str, Set)] = &[
     ("REGISTRY_NEXT_SEED", |builder, value| {
         set(&mut builder.registry.next_seed, parse::seed(value).map(Some))
     }),
+    ("REGISTRY_KEY", |builder, value| {
+        set(&mut builder.registry.pinned_key, parse::thumbprint_uri(value))
+    }),
     ("REGISTRY_POLICY", |builder, value| {
         set(&mut builder.registry.policy, parse::typed(value))
     }),
