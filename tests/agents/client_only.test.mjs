@@ -101,4 +101,17 @@ describe("an app with only the client", { timeout: 16 * SOON_MS }, () => {
       assert.doesNotMatch(stdout + stderr, /warning/);
     }
   });
+
+  test("status, backup and restore fail, and name the steps, if the backend serves and the agent does not", async (t) => {
+    const folder = temporaryFolder();
+    t.after(() => folder.remove());
+    const backup = path.join(folder.path, "backup");
+    await operate(objects.url, "suspend-name", "desk-2");
+    for (const words of [["status"], ["backup", backup], ["restore", backup]]) {
+      const { code, stdout, stderr } = await runOperator(objects.url, [...words, "--yes"]);
+      assert.equal(code, 3, stdout + stderr);
+      assert.match(stdout, /warning: your agent does not work[^]*formerly: \["desk-2"\]/);
+    }
+    assert.equal((await operate(objects.url, "status", "--backend-only")).serving, true);
+  });
 });

@@ -4,11 +4,14 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { after, before, describe, test } from "node:test";
+import { COMMANDS } from "../../apps/cli/operate/commands.mjs";
+import { Deployment as OperatorLink } from "../../apps/cli/operate/deployment.mjs";
+import { AgentRoute } from "../../apps/cli/shared/agent_route.mjs";
 import { approvals, verifyApproval } from "../../target/approvals-package/dist/index.js";
 import { conversation, retireDevice } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
-import { Deployment } from "../support/deployment.mjs";
+import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { operate as operateBackend, OPERATOR } from "../support/operator.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
@@ -17,11 +20,11 @@ const eventually = (what, probe) => until(what, probe, 4 * SOON_MS, 100);
 
 describe("the receipt store", { timeout: 16 * SOON_MS }, () => {
   const objects = new AgentObjects();
-  let deployment;
+  let deployment, variables;
 
   before(async () => {
     await objects.listen();
-    const variables = {
+    variables = {
       ...WITH_USERS,
       ...OPERATOR,
       CONCLAVE_PUSH_LOCAL_ORIGINS: objects.url,
@@ -205,6 +208,46 @@ describe("the receipt store", { timeout: 16 * SOON_MS }, () => {
     assert.equal((await heir("find", "one")).receipt, one.receipt);
     assert.equal(await heir("fileOf", "one"), "an offer");
     assert.deepEqual((await heir("log")).results, ["two approved"]);
+  });
+
+  test("a backup warns that it lacks the receipts if the Worker has only `routeOperator`", async (t) => {
+    const folder = temporaryFolder();
+    t.after(() => folder.remove());
+    const { text, hasWarnings } = await COMMANDS.backup.run({
+      deployment: new OperatorLink(deployment.url, OPERATOR.CONCLAVE_OPERATOR_TOKEN),
+      agent: new AgentRoute(objects.url, { token: "old-route" }),
+      argument: folder.path,
+    });
+    assert.match(text, /warning: the backup lacks receipts.*call `routeApprovals` in its place/);
+    assert.ok(hasWarnings);
+  });
+
+  test("while a restore has receipts left, no key is free, and the known ones are still found", async () => {
+    const heir = callerOf("heir");
+    await operate("heir", "restoring", { isRestoring: true });
+    await assert.rejects(heir("order", "user:dana", "four"), /waits for its receipts/);
+    await assert.rejects(heir("find", "four"), /waits for its receipts/);
+    assert.equal((await heir("find", "one")).status, "approved");
+    await operate("heir", "restoring", { isRestoring: false });
+    await heir("order", "user:dana", "four");
+  });
+
+  test("a user's history leaves out the receipts from the time of another Registry, whose keys stay used", async (t) => {
+    const other = await Deployment.start({ shards: 1, variables });
+    t.after(() => other.stop());
+    const interim = callerOf("interim");
+    const end = (key) => interim("order", "user:ida", key).then(() => interim("cancel", key));
+    const history = async () =>
+      (await interim("conclaveHistory", "user:ida")).body.entries.map(
+        ({ receipt }) => JSON.parse(receipt).request.payload.key,
+      );
+    await end("foreign");
+    await eventually("the first receipt", async () => (await history()).includes("foreign"));
+    await deploy("interim", { name: "interim-2", formerly: ["interim"], url: other.url });
+    await end("own");
+    await eventually("the second receipt", async () => (await history()).includes("own"));
+    assert.deepEqual(await history(), ["own"]);
+    assert.equal((await interim("find", "foreign")).status, "withdrawn");
   });
 
   test("a restore says so if the Registry no longer lists the agent", async () => {

@@ -270,7 +270,7 @@ const SCRIPTS = {
     },
   },
   "docs/operations.md": {
-    routeErasure: async (code) => {
+    routeCommands: async (code) => {
       const call = await stage.startObject(
         "operator",
         `${code}
@@ -280,7 +280,7 @@ const SCRIPTS = {
             const headers = { authorization: "Bearer " + token, "content-type": "application/json" };
             const body = JSON.stringify({ user: "user:nobody", devices: [], receipts: false });
             const request = new Request("https://app.example/conclave/approvals/erase", { method: "POST", headers, body });
-            return (await routeErasure(request, { Shouter: this.env.AGENT, CONCLAVE_OPERATOR_TOKEN: secret })).status;
+            return (await routeCommands(request, { Shouter: this.env.AGENT, CONCLAVE_OPERATOR_TOKEN: secret })).status;
           }
         }`,
       );

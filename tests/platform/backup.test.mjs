@@ -9,6 +9,8 @@ import { buffer } from "node:stream/consumers";
 import { after, before, describe, test } from "node:test";
 import { registerAgent } from "../support/agents.mjs";
 import { Code, connect, failure } from "../support/clients.mjs";
+import { COMMANDS } from "../../apps/cli/operate/commands.mjs";
+import { Deployment as OperatorLink } from "../../apps/cli/operate/deployment.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { groupId, groupMessage, groupTopic } from "../support/envelopes.mjs";
 import { OPERATOR, operate, postCommand, runOperator } from "../support/operator.mjs";
@@ -144,6 +146,33 @@ describe("backup and restore", () => {
     );
     await sayToAll("still serving");
     await operate(seeded.url, "restore", place);
+  });
+
+  test("with the key that a backup advises, an empty deployment serves no Registry until that backup is restored", async (context) => {
+    const place = path.join(folder.path, "pinned");
+    // For an address on this machine, the advice is no warning.
+    const remote = new OperatorLink(deployment.url, OPERATOR.CONCLAVE_OPERATOR_TOKEN);
+    const { text, hasWarnings } = await COMMANDS.backup.run({
+      deployment: {
+        url: "https://example.org",
+        call: remote.call.bind(remote),
+        transfer: remote.transfer.bind(remote),
+      },
+      argument: place,
+      backendOnly: true,
+    });
+    assert.ok(hasWarnings);
+    const [, CONCLAVE_REGISTRY_KEY] = /CONCLAVE_REGISTRY_KEY=(\S+)/.exec(text);
+    const lost = await Deployment.start({ shards: 2, variables: { ...OPERATOR, CONCLAVE_REGISTRY_KEY } });
+    context.after(() => lost.stop());
+    const status = await runOperator(lost.url, ["status"]);
+    assert.equal(status.code, 3);
+    assert.match(status.stdout, /waits for a restore[^]*operate restore PLACE/);
+    const foreign = await runOperator(lost.url, ["restore", path.join(folder.path, "seeded"), "--yes"]);
+    assert.match(foreign.stderr, /the backup has the key .* but CONCLAVE_REGISTRY_KEY is/);
+    await operate(lost.url, "restore", place);
+    assert.deepEqual((await operate(lost.url, "status")).warnings, []);
+    assert.doesNotMatch((await runOperator(lost.url, ["backup", `${place}-2`])).stdout, /CONCLAVE_REGISTRY_KEY/);
   });
 
   test("a restore can keep the Registry, and continues at a sequence id from the clock", async () => {

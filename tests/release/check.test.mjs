@@ -75,7 +75,7 @@ async function check(code, variables, ...words) {
   return { ...report, verdicts, output };
 }
 
-const STEPS = ["reach", "publish", "stream", "socket", "post", "file", "approval", "webhook"];
+const STEPS = ["reach", "publish", "stream", "socket", "post", "file", "approval", "webhook", "agent"];
 
 /** Asserts the verdicts in the order of the steps. The remaining steps must be skipped. */
 function assertVerdicts({ verdicts, output }, ...expected) {
@@ -119,7 +119,8 @@ describe("conclave check, on the starter app", () => {
   test("passes every step, decides only its own request, and retires its devices", async () => {
     await app.fetch("/api/orders?id=real", { method: "POST", headers: { cookie: COOKIE.CONCLAVE_COOKIE } });
     const report = await check(0, COOKIE, app.url, ...SHOP);
-    assertVerdicts(report, ...STEPS.map(() => "ok"));
+    // The last step needs the operator's token.
+    assertVerdicts(report, ...STEPS.slice(0, -1).map(() => "ok"));
     assert.equal(report.left.filter((item) => item.startsWith("the retired device")).length, 2);
     const outcome = async (key) => (await app.fetch(`/api/outcome?${key}`)).json();
     assert.equal(await outcome(/rejected request ([\w-]+)/.exec(report.output)[1]), "rejected");
@@ -173,7 +174,7 @@ describe("conclave check, on the plain backend", () => {
     user.write(".conclave/secrets/plain.json", JSON.stringify({ origins: [backend.origin], secrets }));
     t.after(() => fs.rmSync(user.file(".conclave/secrets"), { recursive: true }));
     const output = await finished(start({}, backend.url));
-    assert.match(output, /^post +ok +first \d+ ms[^]*^webhook +skipped +needs --agent[^]*^6 ok, 0 failed, 2 skipped/m);
+    assert.match(output, /^post +ok +first \d+ ms[^]*^webhook +skipped +needs --agent[^]*^6 ok, 0 failed, 3 skipped/m);
     assert.match(output, /backend \d+\.\d+\.\d+[^]*the name check-\w+, which stays taken/);
   });
 

@@ -1,5 +1,7 @@
 // The drill of a lost server and a lost browser, on the packed starter. Its commands and edits come from docs/backup.md and
 // docs/receipts.md. All up to the restore happens 400 days ago. The link is not delayed, because no step depends on a race.
+//
+// Users keep coming: at each step a new browser opens the app and stays, and orders are placed.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -13,6 +15,7 @@ import { finished, pressCtrlC, serving, UserMachine } from "../support/release.m
 import { read } from "../support/samples.mjs";
 
 const AGO_MS = 400 * 86_400_000;
+const OTHER_USER = "ben@example.org";
 const STATE = ".wrangler/state";
 
 /** The guides' code blocks, by the name in their fence, as in `sh backup`. */
@@ -72,14 +75,14 @@ test("a receipt and its file outlast the server, the browser and 400 days, and t
   const build = () => finished(machine.shell("npm run build"));
   const pastWorker = writePastWorker(machine, AGO_MS);
   let server, app;
+  /** The address stays, so that a browser finds its store again. */
+  let port = 0;
 
-  async function stop() {
-    for (const context of browser.contexts()) await context.close();
-    await pressCtrlC(server);
-  }
+  const stop = () => pressCtrlC(server);
   async function start(main = "") {
-    server = machine.shell(`node_modules/.bin/wrangler dev ${main} --ip 127.0.0.1 --port 0 --inspector-port 0`);
+    server = machine.shell(`node_modules/.bin/wrangler dev ${main} --ip 127.0.0.1 --port ${port} --inspector-port 0`);
     machine.env.CONCLAVE_URL = await serving(server);
+    ({ port } = new URL(machine.env.CONCLAVE_URL));
     app = new ApprovalApp(browser, machine.env.CONCLAVE_URL);
   }
   /** Runs a block of the guides, and confirms where a person would. */
@@ -101,31 +104,73 @@ test("a receipt and its file outlast the server, the browser and 400 days, and t
   const evidenceOn = async (page, folder) =>
     (await app.saveEvidence(page, machine.file(folder))).map((file) => fs.readFileSync(file));
 
-  // Approve with a file, and back up.
+  async function pastDevice() {
+    const device = await app.newDevice();
+    await device.addInitScript(setClockBack, AGO_MS);
+    return device;
+  }
+
+  // Approve with a file, back up, and pin the key as the backup says.
   await build();
   await start(pastWorker);
-  const lostDevice = await app.newDevice();
-  await lostDevice.addInitScript(setClockBack, AGO_MS);
-  const lostPage = await app.signIn(lostDevice);
+  const lostPage = await app.signIn(await pastDevice());
   await approveOrder(lostPage, "order-1");
   const [, quote] = await evidenceOn(lostPage, "then");
   const key = await app.serverKey();
   assert.equal(await order(lostPage, "left-open"), 202);
-  assert.match(await follow("backup"), /Receipts of "agent:shop".*: 1\n/);
+  const regular = await app.signIn(await pastDevice(), OTHER_USER);
+  const backedUpText = await follow("backup");
+  assert.match(backedUpText, /Receipts of "agent:shop".*: 1\n/);
   const backupMs = Date.now() - AGO_MS;
   assert.match(await follow("check-receipts", 4), /intact.*"order-1"/);
 
-  // Lose the server and the browser, and restore.
+  /** A user arrives in a new browser. The shop must take no order yet, because it cannot know which keys are used. */
+  async function arrive(user, status) {
+    const page = await app.submitLogin(await pastDevice(), user);
+    await page.getByRole("status").filter({ hasText: status }).waitFor();
+    assert.deepEqual([await order(page, "order-1"), await order(regular, "too-early")], [500, 500]);
+    return page;
+  }
+
+  // Lose the server and a browser. The first user comes before the operator has noticed.
+  await lostPage.context().close();
   await stop();
+  machine.write(".dev.vars", `${machine.read(".dev.vars")}${/CONCLAVE_REGISTRY_KEY=\S+/.exec(backedUpText)}\n`);
   fs.rmSync(machine.file(STATE), { recursive: true });
   await start(pastWorker);
+  const first = await arrive(OTHER_USER, /failed|offline|waiting/);
+  assert.match(await follow("status", 3), /waits for a restore/);
+
+  // Restore. The backend serves again, and the agent has lost its key.
   assert.match(await follow("restore", 3), /formerly: \["shop"\]/);
+  const second = await arrive(USER, "online");
+  assert.match(await follow("status", 3), /Health check +passes[^]*name-taken[^]*formerly: \["shop"\]/);
+  const [token] = /CONCLAVE_OPERATOR_TOKEN=\S+/.exec(machine.read(".dev.vars"));
+  const checking = machine.shell(`${token} node node_modules/conclave/conclave.mjs check $CONCLAVE_URL/conclave`);
+  assert.match(await finished(checking, 1), /^agent +failed/m);
+  await app.isReady(first);
+
+  // Deploy the successor. It opens, and waits for the receipts.
   await follow("suspend");
   await stop();
   for (const file of ["worker/shop.ts", "src/shop.ts"]) applyDiff(machine, file);
   await Promise.all([build(), start(pastWorker)]);
+  const third = await arrive(USER, "online");
+  assert.match(await follow("status", 3), /takes no new request[^]*--receipts-only/);
   assert.match(await follow("add-receipts"), /2 added/);
   assert.match(await follow("add-receipts"), /0 added, 2 already there/);
+  assert.match(await follow("status"), /^Agent +works$/m);
+
+  // Every browser works with the new page, and no history has a gap.
+  const visitors = [first, regular, second, third];
+  for (const visitor of visitors) await visitor.reload();
+  await app.isReady(first);
+  await approveOrder(first, "too-early");
+  for (const visitor of visitors) {
+    await app.showsApproved(visitor);
+    assert.equal(await visitor.getByText("may be missing").count(), 0);
+    await visitor.context().close();
+  }
 
   // 400 days later, a new device shows the receipt with its true date, and opens the file.
   await stop();
@@ -146,12 +191,15 @@ test("a receipt and its file outlast the server, the browser and 400 days, and t
   assert.equal(await order(page, "order-1"), 409);
   await approveOrder(page, "order-2");
   assert.equal(await page.getByRole("article").count(), 2);
-  assert.match(await machine.run(0, "approvals"), /order-1 +approved.*\n.*left-open +lost.*\n.*order-2 +approved/);
+  assert.match(
+    await machine.run(0, "approvals"),
+    /order-1 +approved.*\n.*left-open +lost.*\n.*too-early +approved.*\n.*order-2 +approved/,
+  );
   assert.deepEqual(app.errors, []);
 
   // Erase the user with her receipts. A second run finds nothing.
   await page.context().close();
-  assert.match(await follow("erase"), /Devices erased: 2\n[^]*Receipts deleted: 3. Files deleted: 3\n/);
+  assert.match(await follow("erase"), /Devices erased: 4\n[^]*Receipts deleted: 3. Files deleted: 3\n/);
   assert.match(await follow("erase"), /Devices erased: 0\n[^]*Receipts deleted: 0. Files deleted: 0\n/);
   await stop();
   assert.deepEqual(rowsWith(machine, USER), []);

@@ -54,11 +54,20 @@ export class ApprovalApp {
    * @param {BrowserContext} device
    */
   async signIn(device, user = USER) {
+    const page = await this.submitLogin(device, user);
+    await this.isReady(page);
+    this.#cookie = (await device.cookies()).map(({ name, value }) => `${name}=${value}`).join("; ");
+    return page;
+  }
+
+  /**
+   * Like `signIn`, but does not wait for the backend.
+   * @param {BrowserContext} device
+   */
+  async submitLogin(device, user = USER) {
     const page = await this.open(device);
     await page.getByLabel(/e-?mail/i).fill(user);
     await control(page, /sign in|log in/i).click();
-    await this.isReady(page);
-    this.#cookie = (await device.cookies()).map(({ name, value }) => `${name}=${value}`).join("; ");
     return page;
   }
 

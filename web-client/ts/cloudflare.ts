@@ -1,6 +1,6 @@
 /**
  * An agent that sleeps in a Cloudflare Durable Object, and wakes for a post. Start at {@link AgentObject}.
- * With {@link routeOperator}, `conclave operate erase-user` erases a user from such an agent.
+ * With {@link routeOperator}, `conclave operate` checks such an agent, and erases a user from it.
  *
  * Only Cloudflare's runtime can import this entry. Import everything else, such as `contentText`, from `@conclave/client`.
  *

@@ -113,6 +113,7 @@ export {
   type SlicedJob,
   type WorkQueue,
 } from "./app/cloudflare/extension.js";
+export { requireListed } from "./app/cloudflare/health.js";
 export type { ReplyBudget } from "./app/cloudflare/reply_budget.js";
 export type { RunExclusive } from "./app/serve/server.js";
 export type { ObjectStorage } from "./endpoint/durable_object/storage.js";

@@ -186,6 +186,13 @@ function explain({ step, answers: [answer], hasLogin, otherUrl }, code) {
       advice: "Give --ask a path of your app that takes a POST without a body from the user who is signed in.",
     };
   }
+  if (code === "agent-fails") {
+    return {
+      fault: "agent-fails",
+      problem: "Your agent does not work.",
+      advice: "Run `npx conclave operate status` with this address as --url. It says what to do.",
+    };
+  }
   if (code === "unknown-agent" && step === "webhook") {
     return {
       fault: "unknown-agent",

@@ -1,8 +1,10 @@
 // `conclave check`: goes through the main paths of a running deployment, and prints a report without secrets.
 
-/** @import { Result } from "./step.mjs" */
+/** @import { Result, Step } from "./step.mjs" */
+import { checkAgent } from "../operate/agent.mjs";
 import { Deployment } from "../operate/deployment.mjs";
 import { agentNameOf } from "../shared/addresses.mjs";
+import { AgentRoute } from "../shared/agent_route.mjs";
 import { EXIT, defineCommand, wholeNumber } from "../shared/command_line.mjs";
 import { UsageFailure, secureUrl } from "../shared/failure.mjs";
 import { VERBOSE_OPTION, enableVerboseLog } from "../shared/log.mjs";
@@ -11,7 +13,7 @@ import { secretFor } from "../shared/secrets.mjs";
 import { ConversationSteps } from "./conversations.mjs";
 import { EnvelopeSteps } from "./envelopes.mjs";
 import { Link } from "./link.mjs";
-import { runStep } from "./step.mjs";
+import { Fault, runStep, Skip } from "./step.mjs";
 
 /** What a shell reports for a command that Ctrl-C has ended. */
 const EXIT_INTERRUPTED = 130;
@@ -19,7 +21,7 @@ const EXIT_INTERRUPTED = 130;
 const DETAILS = `URL is the backend's address, with its prefix. These environment variables let the check in:
   CONCLAVE_CREDENTIAL      An API key or a token. The key that \`conclave deploy\` made in this folder is found by the address.
   CONCLAVE_COOKIE          For an app with a login: the \`cookie\` header of a test user's browser.
-  CONCLAVE_OPERATOR_TOKEN  Only if the Registry wants a token for each name. It is found like the key.
+  CONCLAVE_OPERATOR_TOKEN  To check your agent, or if the Registry wants a token for each name. It is found like the key.
 
 The check leaves two retired devices or two names, some envelopes and a file, and lists them. It rejects the
 request that --ask makes, and sends --agent one message. Run it while nobody else uses that agent.
@@ -78,7 +80,7 @@ const check = defineCommand(
 
     /** @type {Result[]} */
     const results = [];
-    for (const step of [...envelopes.steps, ...conversations.steps]) {
+    for (const step of [...envelopes.steps, ...conversations.steps, agentStep(url, operatorToken)]) {
       const isReady = !step.needs || results.some((result) => result.step === step.needs && result.outcome === "ok");
       const reason = interrupted.signal.aborted ? "interrupted" : !isReady && `needs the step "${step.needs}"`;
       /** @type {Result} */
@@ -109,6 +111,18 @@ export async function main(program, words) {
   const code = await check(program, words);
   await new Promise((resolve) => process.stdout.write("", resolve));
   process.exit(code);
+}
+
+/** The steps before it try an agent only if --agent names it. @param {string} url @param {string | undefined} token @returns {Step} */
+function agentStep(url, token) {
+  async function run() {
+    if (token === undefined) throw new Skip("needs CONCLAVE_OPERATOR_TOKEN");
+    const { state, problem } = await checkAgent(new AgentRoute(url, { token }));
+    if (state === "no-route") throw new Skip("the Worker calls neither `routeOperator` nor `routeApprovals`");
+    if (state === "fails") throw new Fault("agent-fails", String(problem));
+    return "it opens, and the Registry lists it";
+  }
+  return { name: "agent", needs: "reach", run };
 }
 
 /** Reads a value that goes into a header. The error does not quote it. */

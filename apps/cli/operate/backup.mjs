@@ -1,8 +1,11 @@
 // Makes and checks a backup: an agent's receipts, then the backend's pages. The deployment makes those consistent (crates/topiclog/src/host).
 
+/** @import { AgentHealth } from "./agent.mjs" */
 /** @import { Manifest } from "./archive.mjs" */
 /** @import { Context } from "./commands.mjs" */
+/** @import { ReceiptCopy } from "./receipts.mjs" */
 import { logger } from "../shared/log.mjs";
+import { agentWarnings, checkAgent } from "./agent.mjs";
 import { Archive, RECEIPTS } from "./archive.mjs";
 import { forEachInParallel } from "./deployment.mjs";
 import { checkReceipts, copyReceipts, noReceipts } from "./receipts.mjs";
@@ -14,15 +17,50 @@ export async function backUp(/** @type {Context} */ { deployment, agent, argumen
   const archive = new Archive(argument);
   await archive.requireUnused();
   const { identifier } = await deployment.call("status");
+  const health = backendOnly ? undefined : await checkAgent(agent);
   // The receipts come first, so that the backend's copy has the files of each.
-  const receiptStore = backendOnly ? noReceipts() : await copyReceipts(agent, archive);
+  const receiptStore = health ? withGap(await copyReceipts(agent, archive), health) : noReceipts();
   // Another backup may have finished here meanwhile.
   await archive.requireUnused();
   progress(`Taking a snapshot of ${identifier}`);
   /** @type {Manifest} */
   const manifest = { ...(await deployment.call("backup-begin")), bytes: 0, pages: {}, receiptStore };
   await copyBackend(deployment, archive, manifest);
-  return report(manifest, `Wrote ${describe(manifest)} to ${argument}.`);
+  const written = report(manifest, `Wrote ${describe(manifest)} to ${argument}.`);
+  const warnings = health ? agentWarnings(health) : [];
+  const advice = pinAdvice(manifest);
+  // A deployment on this machine is usually a trial, whose data is deleted on purpose.
+  if (!deployment.url.startsWith("http:")) warnings.push(...advice.splice(0));
+  return withWarnings(
+    { ...written, text: [written.text, ...advice.map((text) => `note: ${text}`)].join("\n") },
+    warnings,
+  );
+}
+
+/** The agent's answers can be whole, and still lack receipts. @param {ReceiptCopy} copy @param {AgentHealth} health @returns {ReceiptCopy} */
+function withGap(copy, { receipts }) {
+  if (receipts === "awaited") return { ...copy, state: "incomplete", reason: "a restore has not added them all yet" };
+  if (receipts === undefined || copy.state !== "absent") return copy;
+  const reason = "your agent keeps some, and your Worker calls `routeOperator`: call `routeApprovals` in its place";
+  return { ...copy, state: "incomplete", reason };
+}
+
+/** A restore is safe only if the deployment has served nobody since its loss. */
+function pinAdvice(/** @type {Manifest} */ { registry }) {
+  if (registry?.isPinned !== false) return [];
+  return [
+    "if this deployment loses its data, it starts again with a new key, and a restore breaks the devices and receipts made since. " +
+      `Set this variable now, so that it waits for the restore:\n  CONCLAVE_REGISTRY_KEY=${registry.firstKey}`,
+  ];
+}
+
+/** Adds warnings to a command's result. @param {{ json: object, text: string, hasWarnings: boolean }} result @param {string[]} warnings */
+export function withWarnings({ json, text, hasWarnings }, warnings) {
+  return {
+    json: { ...json, warnings },
+    text: [text, ...warnings.map((warning) => `warning: ${warning}`)].join("\n"),
+    hasWarnings: hasWarnings || warnings.length > 0,
+  };
 }
 
 /** @param {Context["deployment"]} deployment @param {Archive} archive @param {Manifest} manifest */

@@ -74,9 +74,11 @@ R2_SECRET_ACCESS_KEY and R2_ENDPOINT (https://ACCOUNT_ID.r2.cloudflarestorage.co
 /** @type {Record<string, Command>} */
 export const COMMANDS = {
   status: {
-    summary: "Show the health, the main settings, and the state and size of every object",
+    options: ["backend-only"],
+    summary:
+      "Show the health of the backend and of your agent, the main settings, and the state and size of every object",
     details:
-      "Exits with 3 after a warning: an object is not serving, it is time to reshard, or an archive fails or fills up.",
+      "Exits with 3 after a warning: your agent does not work, an object is not serving, it is time to reshard, or an archive fails or fills up.",
     run: status,
   },
   topics: {
@@ -161,7 +163,8 @@ First end the user's login. If the command is interrupted, run it again. Run it 
     options: ["backend-only"],
     summary: "Copy your agent's receipts and all of the backend's data, while the deployment serves",
     details: `${PLACE}\n\nKeep the backup secret: it has the requests' texts and the files' keys, and can have the Registry's private key.
-Exits with 3 if it has copied the backend, but could not read all receipts.`,
+Exits with 3 if it has copied the backend, but lacks receipts, your agent does not work, or a deployment
+that is not on this machine lacks CONCLAVE_REGISTRY_KEY.`,
     run: backUp,
   },
   "abort-backup": { summary: "Drop the snapshot of an abandoned backup", run: abortBackup },
@@ -178,8 +181,8 @@ Exits with 3 if it has copied the backend, but could not read all receipts.`,
     details: `${PLACE}\n\nThe deployment needs the backup's identifier, shard count and Registry seed. It serves no data until the
 restore finishes. If the restore is interrupted, run it again.
 
-Exits with 3 if a receipt was not added. An agent that has lost its key needs a successor first, and the command
-then prints the steps.`,
+Exits with 3 if a receipt was not added, or your agent does not work. An agent that has lost its key needs a successor,
+and the command then prints the steps. The successor takes no new request until --receipts-only has finished.`,
     run: restore,
   },
   reshard: {

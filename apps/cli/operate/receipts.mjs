@@ -27,6 +27,7 @@ import { forEachInParallel } from "./deployment.mjs";
  * @property {number} erased
  * @property {string[]} problems One sentence for each conflict, and for each entry or page that is damaged or refused.
  * @property {string} [stopped] Why the agent took no further entry.
+ * @property {boolean} [isRefused] Whether the agent itself has refused, and would do so again.
  */
 
 /** The codes with which the agent refuses one entry. Any other code would meet the next entry too. */
@@ -85,6 +86,23 @@ export async function checkReceipts(archive, copy) {
 }
 
 /**
+ * Stops or resumes the agent's new requests. Without its receipts, it would take a used key for a free one. Resolves with a warning if that fails.
+ * @param {AgentRoute} route @param {boolean} isRestoring @returns {Promise<string[]>}
+ */
+export async function setRestoring(route, isRestoring) {
+  try {
+    await route.post("/restoring", { isRestoring }, "isRestoring");
+    return [];
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error;
+    // No agent with approvals is there, which the calls for the entries report.
+    if (error instanceof MissingRoute) return [];
+    const risk = isRestoring ? "could ask again under a used key" : "may still refuse new requests";
+    return [`the agent ${risk}, because ${error.message}`];
+  }
+}
+
+/**
  * Gives the agent each entry. A bad entry or page does not stop the others.
  * @param {AgentRoute} route @param {Archive} archive @param {ReceiptCopy} copy
  * @param {(entry: Entry) => Promise<unknown>} onErased Called for each entry that the agent has erased since the backup.
@@ -118,7 +136,7 @@ export async function addReceipts(route, archive, copy, onErased) {
     return done;
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
-    return { ...done, stopped: error.message };
+    return { ...done, stopped: error.message, isRefused: error instanceof AgentRefusal };
   }
 }
 

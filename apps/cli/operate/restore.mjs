@@ -1,24 +1,25 @@
 // Restores a backup: first the backend, then the agent's receipts.
 //
 // The order matters. An agent verifies receipts under the Registry's key, and a successor must register in the restored Registry.
-// So after a loss the second half runs later, by itself.
+// So after a loss the second half runs later, by itself. Users keep coming meanwhile, so the agent takes no new request between the halves.
 
 /** @import { Manifest } from "./archive.mjs" */
 /** @import { Context } from "./commands.mjs" */
 /** @import { Additions, Entry } from "./receipts.mjs" */
 import { Failure, messageOf, UsageFailure } from "../shared/failure.mjs";
-import { endProgress, quoted, shortened } from "../shared/terminal.mjs";
+import { endProgress, shortened } from "../shared/terminal.mjs";
+import { agentWarnings, checkAgent, successorSteps } from "./agent.mjs";
 import { Archive } from "./archive.mjs";
-import { describe, readPages, report, summary } from "./backup.mjs";
+import { describe, readPages, report, summary, withWarnings } from "./backup.mjs";
 import { Refusal } from "./deployment.mjs";
 import { PageSender } from "./page_sender.mjs";
-import { addReceipts, noReceipts } from "./receipts.mjs";
+import { addReceipts, noReceipts, setRestoring } from "./receipts.mjs";
 
 /** The command `restore`. */
 export async function restore(/** @type {Context} */ context) {
   const { deployment, agent, argument, keepRegistry, receiptsOnly } = context;
   if (receiptsOnly && keepRegistry) throw new UsageFailure("--receipts-only keeps the Registry anyway");
-  const { identifier } = await deployment.call("status");
+  const { identifier, serving } = await deployment.call("status");
   const archive = new Archive(argument);
   const manifest = await archive.readManifest();
   const copy = manifest.receiptStore ?? noReceipts();
@@ -27,7 +28,15 @@ export async function restore(/** @type {Context} */ context) {
     throw new Failure(`this is a backup of ${manifest.identifier}, and the deployment is ${identifier}`);
   if (receiptsOnly && copy.state === "absent") throw new Failure(`${describe(manifest)} has no receipts`);
 
-  const routerInstance = receiptsOnly ? undefined : await restoreBackend(context, archive, manifest, identifier);
+  /** @type {string[]} */
+  const warnings = [];
+  // A successor that is deployed already opens as soon as the backend serves.
+  const onStopped = async () => {
+    if (!serving && copy.entries > 0) warnings.push(...(await setRestoring(agent, true)));
+  };
+  const routerInstance = receiptsOnly
+    ? undefined
+    : await restoreBackend(context, archive, manifest, identifier, onStopped);
   if (!receiptsOnly && copy.entries > 0) {
     endProgress();
     console.error("The backend serves again. If this command stops now, continue with --receipts-only.");
@@ -36,6 +45,10 @@ export async function restore(/** @type {Context} */ context) {
   const deleteFiles = (/** @type {Entry} */ { files = [] }) =>
     Promise.all(files.map(({ digest }) => deployment.call("delete-file", { digest })));
   const additions = await addReceipts(agent, archive, copy, deleteFiles);
+  if (additions.isRefused) warnings.push(...(await setRestoring(agent, true)));
+  else if (copy.state !== "absent" && isTaken(additions)) warnings.push(...(await setRestoring(agent, false)));
+  // Otherwise the text has the steps already.
+  if (isTaken(additions)) warnings.push(...agentWarnings(await checkAgent(agent)));
 
   const { json, text, hasWarnings } = report(
     manifest,
@@ -43,30 +56,32 @@ export async function restore(/** @type {Context} */ context) {
       ? `Read the receipts of ${describe(manifest)}.`
       : `Restored ${describe(manifest)}.\nThe Router instance is now ${routerInstance}. Files that were uploaded since the backup are gone.`,
   );
-  return {
+  const result = {
     json: { ...json, routerInstance, entries: additions },
     text: [text, ...(copy.entries > 0 ? additionsText(additions, copy.askers) : []), AFTERWARDS].join("\n"),
     hasWarnings: hasWarnings || additions.problems.length > 0 || additions.stopped !== undefined,
   };
+  return withWarnings(result, warnings);
 }
+
+/** Whether the agent has judged every entry, and taken most. One that trusts another Registry refuses every receipt. */
+const isTaken = (/** @type {Additions} */ { added, known, erased, problems, stopped }) =>
+  stopped === undefined && added + known + erased >= problems.length;
 
 const AFTERWARDS = "If you have suspended a name or erased a user since the backup, do that again.";
 
 /** @param {Additions} additions @param {string[]} askers */
-function additionsText({ added, known, erased, problems, stopped }, askers) {
+function additionsText(additions, askers) {
+  const { added, known, erased, problems, stopped } = additions;
   const counts = `Entries of the receipt store: ${added} added, ${known} already there, ${erased} erased, ${problems.length} with a problem.`;
   const lines = [counts, ...shortened(problems.toSorted()).map((problem) => `warning: ${problem}`)];
-  // Without a seed, an agent that has opened before the restore trusts another Registry, and refuses every receipt.
-  if (stopped === undefined && added + known + erased >= problems.length) return lines;
-  const names = askers.map((asker) => quoted(asker.replace(/^agent:/, "")));
+  if (isTaken(additions)) return lines;
   return [
     ...lines,
     ...(stopped === undefined ? [] : [`warning: the agent has not got all receipts, because ${stopped}`]),
     "If a restore of the backend was interrupted, run this command without --receipts-only. If `formerly` lacks an asker, add it and deploy.",
     "If the agent has lost its store, has gone back in time, or has opened before the backend was restored, it needs a successor:",
-    `  1. Run \`conclave operate suspend-name\` for ${names.join(" and for ") || "its name"}.`,
-    `  2. Return { name: "A-NEW-NAME", formerly: [${names.join(", ")}] } from the agent's \`options\`, and deploy. Give your page both names too.`,
-    "     If the agent has another name by now, put that into `formerly` as well.",
+    ...successorSteps(askers.map((asker) => asker.replace(/^agent:/, ""))),
     "Once the agent opens, run this command with --receipts-only. Without that option it would replace the backend again.",
   ];
 }
@@ -74,8 +89,9 @@ function additionsText({ added, known, erased, problems, stopped }, askers) {
 /**
  * Returns the new Router instance.
  * @param {Context} context @param {Archive} archive @param {Manifest} manifest @param {string} identifier
+ * @param {() => Promise<void>} onStopped Called when the backend has stopped.
  */
-async function restoreBackend({ deployment, keepRegistry, confirm }, archive, manifest, identifier) {
+async function restoreBackend({ deployment, keepRegistry, confirm }, archive, manifest, identifier, onStopped) {
   /** @type {Buffer} */
   let largestPage = Buffer.of();
   await readPages(archive, manifest, "Checked", async (_object, _checksum, page) => {
@@ -97,6 +113,7 @@ async function restoreBackend({ deployment, keepRegistry, confirm }, archive, ma
     // A backup that does not fit is rejected before anything stops.
     return error instanceof Refusal ? Promise.reject(error) : unfinished(error);
   });
+  await onStopped();
   await readPages(archive, manifest, "Restored", (object, sha256, page) =>
     sender.send({ restore, object, sha256 }, page),
   ).catch(unfinished);

@@ -2,6 +2,7 @@
 
 /** @import { Context } from "./commands.mjs" */
 /** @import { Deployment, Usage } from "./deployment.mjs" */
+import { agentWarnings, checkAgent } from "./agent.mjs";
 import { forEachInParallel } from "./deployment.mjs";
 import { growthWarnings } from "./reshard.mjs";
 import { progress, size, table } from "../shared/terminal.mjs";
@@ -9,8 +10,17 @@ import { progress, size, table } from "../shared/terminal.mjs";
 /** The kinds of topic, by their first byte. */
 const TOPIC_KINDS = ["group messages", "welcomes", "identity updates", "key packages", "commit log"];
 
+/** The Registry's error if its storage is empty, and its key is pinned. */
+const LOST = "waits for a restore";
+
+const AGENT_STATES = {
+  works: "works",
+  fails: "fails",
+  "no-route": "none found; if your Worker has one, call `routeOperator` or `routeApprovals`",
+};
+
 /** The command `status`. */
-export async function status(/** @type {Context} */ { deployment }) {
+export async function status(/** @type {Context} */ { deployment, agent, backendOnly }) {
   const found = await deployment.call("status");
   const warnings = new Set(found.error === null ? [] : [found.error]);
   const rows = found.objects.map(({ name, state, bytes, error, archive }) => {
@@ -30,9 +40,15 @@ export async function status(/** @type {Context} */ { deployment }) {
     ];
   });
   for (const warning of growthWarnings(found)) warnings.add(warning);
+  if ([...warnings].some((warning) => warning.includes(LOST)))
+    warnings.add("run `conclave operate restore PLACE`; only for a new deployment, leave CONCLAVE_REGISTRY_KEY empty");
+  // Without its backend, every agent fails.
+  const health = found.serving && !backendOnly ? await checkAgent(agent) : undefined;
+  for (const warning of health ? agentWarnings(health) : []) warnings.add(warning);
   const facts = [
     ["Deployment", `${found.identifier} at ${deployment.url}, version ${found.version}`],
     ["Health check", found.serving ? "passes" : "fails"],
+    ["Agent", health ? AGENT_STATES[health.state] : "not checked"],
     ["Router instance", found.routerInstance ?? "unknown"],
     ["Last sequence id", found.lastSequenceId ?? "unknown"],
     ["Closed boundary", found.closedBoundary ?? "unknown"],
@@ -45,7 +61,7 @@ export async function status(/** @type {Context} */ { deployment }) {
     [...warnings].map((text) => `warning: ${text}`).join("\n"),
   ];
   return {
-    json: { ...found, warnings: [...warnings] },
+    json: { ...found, agent: health, warnings: [...warnings] },
     text: parts.join("\n\n").trimEnd(),
     hasWarnings: warnings.size > 0,
   };

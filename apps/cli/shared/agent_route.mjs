@@ -1,4 +1,4 @@
-// Calls an app's `routeApprovals` as its operator, or its `routeOperator`, which only erases. `docs/approvals.openapi.yaml` describes the calls.
+// Calls an app's `routeApprovals` as its operator, or its `routeOperator`, which only checks the agent and erases.
 
 import { exchange, Failure, httpFailure, secureUrl, TemporaryFailure, withRetries } from "./failure.mjs";
 import { REJECTS_TOKEN, operatorTokenFor, requireOperatorToken } from "./secrets.mjs";
@@ -28,11 +28,11 @@ export class AgentRoute {
   /**
    * Only the origin of `url` counts, because the route's path is fixed. A wrong address should fail at once, so calls are retried only
    * after the first answer, or if the caller knows that the address `isConfirmed`.
-   * @param {string} url
+   * @param {string} url @param {{ isConfirmed?: boolean, token?: string }} [options]
    */
-  constructor(url, { isConfirmed = false } = {}) {
+  constructor(url, { isConfirmed = false, token } = {}) {
     this.origin = secureUrl(url, "the app's address").origin;
-    this.#token = process.env.CONCLAVE_OPERATOR_TOKEN ?? operatorTokenFor(url);
+    this.#token = token ?? process.env.CONCLAVE_OPERATOR_TOKEN ?? operatorTokenFor(url);
     this.#isConfirmed = isConfirmed;
   }
 

@@ -2,7 +2,7 @@
 // The Worker of `worker.js`, whose agents can be renamed, with the operator's routes. The operator's secret is the object's name.
 
 import { routeApprovals } from "@conclave/approvals/cloudflare";
-import { AgentObject } from "@conclave/client/cloudflare";
+import { AgentObject, routeOperator } from "@conclave/client/cloudflare";
 import { placesOf, tablesOf } from "./places.js";
 import router, { Agent as Plain } from "./worker.js";
 
@@ -94,6 +94,12 @@ export class Agent extends Plain {
 const authenticateOperator = ({ headers }) => ({ agent: headers.get("authorization") });
 
 export default {
-  fetch: async (request, env) =>
-    (await routeApprovals(request, env.AGENT, { authenticateOperator })) ?? router.fetch(request, env),
+  async fetch(request, env) {
+    // An app that has added approvals, and has kept the client's route.
+    if (request.headers.get("authorization") === "Bearer old-route") {
+      const answer = await routeOperator(request, env.AGENT, { authenticateOperator: () => ({ agent: "lost" }) });
+      return answer ?? new Response(null, { status: 404 });
+    }
+    return (await routeApprovals(request, env.AGENT, { authenticateOperator })) ?? router.fetch(request, env);
+  },
 };

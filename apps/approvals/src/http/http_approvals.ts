@@ -27,9 +27,9 @@ import { type ApprovalCallback, Callbacks } from "./callbacks.js";
 import { readCounted } from "./counted_body.js";
 import type { ListingCheck } from "./listing_check.js";
 import { LongPolls } from "./long_polls.js";
-import { parseAsking, parseEntry, type ReadBody, parseForm, parseWithdrawal } from "./rules/body.js";
+import { parseAsking, parseEntry, type ReadBody, parseForm, parseRestoring, parseWithdrawal } from "./rules/body.js";
 import { Bulkhead } from "./rules/bulkhead.js";
-import type { Call, ListCall, Role } from "./rules/call.js";
+import type { ApprovalsCall, ListCall, Role } from "./rules/call.js";
 
 const WAITS_MAX = 256;
 /** Above the limit for long polls, so that those can never block a withdrawal. */
@@ -90,13 +90,13 @@ export class HttpApprovals {
     this.callbacks.ended(key);
   }
 
-  answer(call: Call, body: Body, role: Role): Promise<Answer> {
+  answer(call: ApprovalsCall, body: Body, role: Role): Promise<Answer> {
     const owners = role === "operator" ? ALL_OWNERS : (["http"] as const);
     return answerWith(() => this.#calls.run(1, () => this.#perform(call, body, owners)));
   }
 
   /** `owners` are those whose requests the call may read. Asking and withdrawing always act for `http`. */
-  #perform(call: Call, body: Body, owners: readonly Owner[]): Promise<object> {
+  #perform(call: ApprovalsCall, body: Body, owners: readonly Owner[]): Promise<object> {
     if (call.kind === "list") return this.#lists.run(1, () => pageOf(this.#kept, owners, call));
     if (call.kind === "copy") return this.#lists.run(1, () => this.#operator.copy(call));
     if (call.kind === "restore")
@@ -105,6 +105,8 @@ export class HttpApprovals {
         await this.#host.use(({ listing }) => listing.require());
         return this.#operator.restore(entry);
       });
+    if (call.kind === "restoring")
+      return this.#withBody(call.body, body, async (read) => this.#operator.setRestoring(parseRestoring(read)));
     if (call.kind === "erase")
       return this.#withBody(call.body, body, ({ json }) => this.#host.erase(parseErasure(json)));
     if (call.kind === "withdraw") return this.#withBody(call.body, body, (read) => this.#withdraw(read));

@@ -6,7 +6,7 @@ import { ConclaveError } from "@conclave/client";
 import type { Caller } from "@conclave/client/cloudflare";
 import { type Answer, answerProgram, failure } from "@conclave/client/extension";
 import { HISTORY_PATH, type ReceiptsOptions, routeHistory } from "./history_route.js";
-import { type Call, mayMake, parseCall, resourceOf, type Role } from "./rules/call.js";
+import { type ApprovalsCall, mayMake, parseCall, resourceOf, type Role } from "./rules/call.js";
 
 /** The options of {@link routeApprovals}. */
 export interface RouteApprovalsOptions {
@@ -17,7 +17,7 @@ export interface RouteApprovalsOptions {
   readonly authenticate?: ((request: Request) => Caller | Promise<Caller>) | undefined;
   /**
    * Like `authenticate`, for `conclave approvals` and `conclave operate`. The operator can read **all** requests of the agent, also
-   * those of its own code, restore receipts and erase a user. It can neither ask nor withdraw. It is called first, so give the operator another secret than the programs.
+   * those of its own code, check the agent, restore receipts and erase a user. It can neither ask nor withdraw. It is called first, so give the operator another secret than the programs.
    */
   readonly authenticateOperator?: ((request: Request) => Caller | Promise<Caller>) | undefined;
   /** Serves each user's ended approvals at `/conclave/approvals/mine`, for the option `history` of `useApprovals`. */
@@ -25,7 +25,10 @@ export interface RouteApprovalsOptions {
 }
 
 interface Agents {
-  getByName(name: string): { conclaveApprovals(call: Call, body: ReadableStream | null, role: Role): Promise<Answer> };
+  getByName(name: string): {
+    conclaveApprovals(call: ApprovalsCall, body: ReadableStream | null, role: Role): Promise<Answer>;
+    conclaveHealth(): Promise<Answer>;
+  };
 }
 
 /**
@@ -56,7 +59,10 @@ export async function routeApprovals(
     ],
     async answer(agent, role) {
       const call = parseCall(request.method, url, request.headers);
-      if (mayMake(role, call)) return (agents as Agents).getByName(agent).conclaveApprovals(call, request.body, role);
+      if (mayMake(role, call)) {
+        const object = (agents as Agents).getByName(agent);
+        return call.kind === "health" ? object.conclaveHealth() : object.conclaveApprovals(call, request.body, role);
+      }
       const message =
         role === "operator"
           ? "the operator's secret can neither ask nor withdraw"

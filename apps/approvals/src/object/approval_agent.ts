@@ -19,7 +19,7 @@ import type { ApprovalResult, AskedApproval } from "../asking/result.js";
 import type { ApprovalOptions } from "../asking/terms.js";
 import type { ApprovalCallback } from "../http/callbacks.js";
 import { ALL_OWNERS } from "../http/http_approvals.js";
-import type { Call, Role } from "../http/rules/call.js";
+import type { ApprovalsCall, Role } from "../http/rules/call.js";
 import { ObjectApprovals, type OpenApprovals } from "./object_approvals.js";
 
 /**
@@ -72,7 +72,7 @@ export abstract class ApprovalAgent<Env = unknown> extends AgentObject<Env> {
    * then sleeps, and {@link ApprovalAgent.onApproval} gets the result. Safe to repeat.
    *
    * @throws the errors of `Endpoint.open` and of that function, and `resource-exhausted` if the agent has posted 16 MiB to an
-   * addressee on this day of UTC.
+   * addressee on this day of UTC. A new key fails with `unavailable` while a restore has not added the agent's receipts.
    */
   protected async requestApproval(to: Party | readonly Party[], options: ApprovalOptions): Promise<void> {
     await this.use((endpoint) => submitApproval(endpoint, to, options));
@@ -103,7 +103,7 @@ export abstract class ApprovalAgent<Env = unknown> extends AgentObject<Env> {
   }
 
   /** @internal A call that `routeApprovals` has admitted. */
-  conclaveApprovals(call: Call, body: ReadableStream | null, role: Role): Promise<Answer> {
+  conclaveApprovals(call: ApprovalsCall, body: ReadableStream | null, role: Role): Promise<Answer> {
     return this.#approvals.http.answer(call, body, role);
   }
 

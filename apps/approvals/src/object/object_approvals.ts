@@ -70,6 +70,7 @@ export class ObjectApprovals implements AgentExtension {
     const parts = buildApprovalParts(opening.endpoint, { keeper: kept, budget, onError, limits: this.#limits });
     const { endpoint } = parts;
     if (isUpgrade || !this.#store.exists) await kept.adoptAll(parts);
+    if (former.length > 0) this.#store.registryKey = (await endpoint.registryKey()).x;
 
     const onHttpResult = (key: string) => http.ended(key);
     const onApproval = (result: ApprovalResult) => this.#app.onApproval(result);
@@ -99,6 +100,10 @@ export class ObjectApprovals implements AgentExtension {
 
   runDue(): void {
     this.http.callbacks.sendDue();
+  }
+
+  health(): { receipts: "kept" | "awaited" } {
+    return { receipts: this.#store.isRestoring ? "awaited" : "kept" };
   }
 
   /** A page of the receipts of a user whom `routeApprovals` has authenticated. */

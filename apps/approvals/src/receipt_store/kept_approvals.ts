@@ -46,6 +46,7 @@ export class KeptApprovals implements ReceiptKeeper {
   async find(owners: readonly Owner[], key: string): Promise<AskedApproval | undefined> {
     const agent = await this.#host.agent();
     const row = this.#store.find(parseKey(key));
+    if (row === undefined) this.#requireComplete();
     return row && this.#latest(owners, row, agent);
   }
 
@@ -106,6 +107,7 @@ export class KeptApprovals implements ReceiptKeeper {
   }
 
   async requireFree(owner: Owner, key: string): Promise<void> {
+    this.#requireComplete();
     if (this.#store.isErased(await hashOfKey(key))) throw conflict("a request that has been erased");
     const lost = this.#store.find(key);
     if (lost !== undefined) requireOwner(lost, owner);
@@ -196,6 +198,12 @@ export class KeptApprovals implements ReceiptKeeper {
       await this.handedOver(parts, asked);
       if (asked.pass !== undefined) await sentRequests.change(key, (stored) => handingOver(stored, endpoint.now()));
     }
+  }
+
+  /** Call it before saying that a key is free. */
+  #requireComplete(): void {
+    if (this.#store.isRestoring)
+      throw new ConclaveError("unavailable", "the agent waits for its receipts from a backup", { retryable: true });
   }
 
   #ensureRow(asked: Asked): void {

@@ -52,6 +52,12 @@ export class OperatorCalls {
     return { entries: [...entries, ...hashes.map((erased) => ({ erased }))], next };
   }
 
+  /** Stops or resumes new requests. It works also if the agent cannot open, so a successor is stopped from its first moment. */
+  setRestoring(isRestoring: boolean): { isRestoring: boolean } {
+    this.#store.isRestoring = isRestoring;
+    return { isRestoring };
+  }
+
   /** Verifies an entry of a backup, and adds it. @throws `invalid-file`, or `agent-lost` if the agent needs a successor. */
   restore(given: unknown): Promise<{ key: string | null; result: Restored }> {
     return this.#host.use(async ({ parts: { endpoint }, former }) => {

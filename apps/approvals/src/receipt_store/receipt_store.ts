@@ -16,6 +16,9 @@ import type { Stage } from "./rules/stage.js";
 const VERSION_KEY = "conclave.receipts";
 const VERSION = 1;
 
+const RESTORING_KEY = "conclave.receipts-restoring";
+const REGISTRY_KEY = "conclave.receipts-registry";
+
 /** An index entry with this addressee stands for all approvals. */
 const EVERYBODY = "";
 
@@ -78,6 +81,24 @@ export class ReceiptStore {
   /** `false` until the first row is written. */
   get exists(): boolean {
     return this.#storage.kv.get(VERSION_KEY) !== undefined;
+  }
+
+  /** Whether a restore still has entries to add. Until then, a key without a row may have been used. */
+  get isRestoring(): boolean {
+    return this.#storage.kv.get(RESTORING_KEY) === true;
+  }
+
+  set isRestoring(value: boolean) {
+    if (value !== this.isRestoring) this.#storage.kv.put(RESTORING_KEY, value);
+  }
+
+  /** The first key of the present agent's Registry. Only a successor sets it, because only a predecessor can have had another. */
+  get registryKey(): string | undefined {
+    return this.#storage.kv.get<string>(REGISTRY_KEY);
+  }
+
+  set registryKey(value: string) {
+    if (value !== this.registryKey) this.#storage.kv.put(REGISTRY_KEY, value);
   }
 
   find(key: string): Row | undefined {

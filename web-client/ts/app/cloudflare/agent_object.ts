@@ -29,6 +29,7 @@ import { AwakeAgent, type Opened } from "./awake_agent.js";
 import { awakeAgents } from "./awake_agents.js";
 import { eraseUser } from "./erasure.js";
 import { AGENT_EXTENSION, AGENT_HOST, type AgentExtension, type AgentHost, type OpenExtension } from "./extension.js";
+import { problemOf, requireListed } from "./health.js";
 import { StoredLineage } from "./lineage.js";
 import { restartMaintenance } from "./maintenance.js";
 import { noExtension } from "./no_extension.js";
@@ -112,6 +113,8 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   readonly #schedule = new Schedule(this.ctx.storage, () => this[AGENT_EXTENSION].dueAt());
   /** `undefined` while the agent sleeps. */
   #awake: AwakeAgent | undefined;
+  /** The name in the latest opening's options, also if that opening has failed. */
+  #triedName: string | undefined;
   /** Each opening replaces it with a log on the app's `logger`. */
   #log = createLog(undefined, this.ctx.id.name);
 
@@ -205,6 +208,16 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     return answerWith(() => this[AGENT_HOST].erase(erasure));
   }
 
+  /** @internal The operator's check, which a route has admitted. An agent that fails is an answer too. */
+  async conclaveHealth(): Promise<Answer> {
+    const problems = await this.#useOpened(({ parts }) => requireListed(parts.endpoint)).then(
+      () => [],
+      (thrown: unknown) => [problemOf(thrown)],
+    );
+    const name = this.#lineage.current?.slice("agent:".length) ?? this.#triedName;
+    return { status: 200, body: { ...this[AGENT_EXTENSION].health(), name, problems } };
+  }
+
   async #answerWebhook(request: Request): Promise<Response> {
     const identity = this.#identity();
     if (identity === undefined) return new Response(null, { status: 404 });
@@ -274,6 +287,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     const { objectName, signingKey } = this.#identity() ?? this.#createIdentity();
     const { formerly: givenFormerly, ...given } = await this.options(objectName);
     const name = given.name ?? objectName;
+    this.#triedName = name;
     this.#log = createLog(given.logger, name);
     const isOwn = (given.url ?? given.backend ?? given.webhook) === undefined;
     const { webhook: url, ...options } = { ...given, ...(isOwn && ownBackend(this.ctx, name)) };

@@ -42,6 +42,8 @@ export interface AgentExtension {
   dueAt(): number;
   /** Begins the due work that needs no endpoint. Called at each alarm, and every few seconds while the agent is open. */
   runDue(): void;
+  /** Its own fields in the answer to the operator's check. It must not open the agent. */
+  health(): object;
 }
 
 /** An endpoint that has just opened, and what belongs to it. */

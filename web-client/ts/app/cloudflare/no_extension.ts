@@ -34,4 +34,5 @@ export const noExtension = ({ kv }: ObjectStorage): AgentExtension => ({
   },
   dueAt: () => Infinity,
   runDue: () => undefined,
+  health: () => ({}),
 });

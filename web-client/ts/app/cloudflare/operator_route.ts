@@ -1,33 +1,33 @@
 /**
- * The backend cannot reach into an agent's object, so `conclave operate erase-user` needs a route in the app's Worker to erase a user
- * there. This is that route. `erasure.ts` does the work.
+ * The backend cannot reach into an agent's object, so `conclave operate` needs a route in the app's Worker to check the agent, and to
+ * erase a user there. This is that route. `health.ts` and `erasure.ts` do the work.
  */
 import { answerProgram, type Caller } from "./program_route.js";
 import type { Answer } from "./rules/answer.js";
 import { type Erasure, parseErasure } from "./rules/erasure.js";
 import { bodyLabelOf, bodyOf, parametersOf, wrongMethod } from "./rules/request.js";
 
-/** Released commands call this path. */
-const ERASE_PATH = /^\/conclave\/approvals\/erase\/?$/;
+/** Released commands call these paths. */
+const PATH = /^\/conclave\/approvals\/(erase|health)\/?$/;
 
 /** The options of {@link routeOperator}. */
 export interface RouteOperatorOptions {
   /**
-   * Returns the agent in which the operator may erase, or `null`. `agent` is the object's name for `getByName`: never take it from the
+   * Returns the agent that the operator may check and erase in, or `null`. `agent` is the object's name for `getByName`: never take it from the
    * request unchecked. The request has no body and no cookies. A `user` is refused. See {@link agentWithSecret}.
    */
   readonly authenticateOperator: (request: Request) => Caller | Promise<Caller>;
 }
 
 interface Agents {
-  getByName(name: string): { conclaveErase(erasure: Erasure): Promise<Answer> };
+  getByName(name: string): { conclaveErase(erasure: Erasure): Promise<Answer>; conclaveHealth(): Promise<Answer> };
 }
 
 /**
- * Lets `conclave operate erase-user` erase a user's conversations from an {@link AgentObject}. `agents` is the binding of its class.
+ * Lets `conclave operate` check an {@link AgentObject}, and erase a user's conversations from it. `agents` is the binding of its class.
  * Resolves with `null` for every other request, and has then not read its body.
  *
- * For an `ApprovalAgent`, call `routeApprovals` instead. It serves this call too, and also lets the commands copy and delete receipts.
+ * For an `ApprovalAgent`, call `routeApprovals` instead. It serves these calls too, and also lets the commands copy and delete receipts.
  *
  * @example
  * ```ts
@@ -41,12 +41,14 @@ export async function routeOperator(
   options: RouteOperatorOptions,
 ): Promise<Response | null> {
   const url = new URL(request.url);
-  if (!ERASE_PATH.test(url.pathname)) return null;
+  const call = PATH.exec(url.pathname)?.[1];
+  if (call === undefined) return null;
   return answerProgram(request, {
     roles: [{ role: "operator", authenticate: options.authenticateOperator }],
     async answer(agent) {
-      if (request.method !== "POST") throw wrongMethod(request.method, url);
+      if (request.method !== (call === "health" ? "GET" : "POST")) throw wrongMethod(request.method, url);
       parametersOf(url);
+      if (call === "health") return (agents as Agents).getByName(agent).conclaveHealth();
       const body = await bodyOf(request.body, bodyLabelOf(request.headers));
       const erasure = parseErasure(new Uint8Array(await body.arrayBuffer()));
       return (agents as Agents).getByName(agent).conclaveErase(erasure);

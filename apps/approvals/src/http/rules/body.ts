@@ -75,3 +75,10 @@ function labelled(blob: Blob, label: unknown): File {
     );
   return new File([blob], label.name as string, { type: label.type as string });
 }
+
+/** Returns whether a restore still has receipts for the agent. @throws `invalid-options` */
+export function parseRestoring({ json }: ReadBody): boolean {
+  const { isRestoring } = fieldsOf(json, ["isRestoring"]);
+  if (typeof isRestoring === "boolean") return isRestoring;
+  throw invalidOptions("`isRestoring` is `true` or `false`");
+}

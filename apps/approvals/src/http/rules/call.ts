@@ -43,28 +43,32 @@ export interface ListCall {
 export type ReceiptCall =
   | { readonly kind: "copy"; readonly to: Party | undefined; readonly after: string | undefined }
   | { readonly kind: "restore"; readonly body: BodyLabel }
+  | { readonly kind: "restoring"; readonly body: BodyLabel }
   | { readonly kind: "erase"; readonly body: BodyLabel };
 
-export type Call =
+export type ApprovalsCall =
   | { readonly kind: "request"; readonly waitMs: number; readonly body: BodyLabel }
   | { readonly kind: "find"; readonly waitMs: number; readonly key: string }
   | { readonly kind: "withdraw"; readonly body: BodyLabel }
   | ListCall
   | ReceiptCall;
 
+/** Every `AgentObject` answers `health` itself. */
+export type Call = ApprovalsCall | { readonly kind: "health" };
+
 /** A `caller` reaches only the requests that came over HTTP. The `operator` reads all requests of the agent, and cannot ask. */
 export type Role = "caller" | "operator";
 
 const CALLS_OF: Record<Role, readonly Call["kind"][]> = {
   caller: ["find", "list", "request", "withdraw"],
-  operator: ["find", "list", "copy", "restore", "erase"],
+  operator: ["find", "list", "health", "copy", "restore", "restoring", "erase"],
 };
 
 export const mayMake = (role: Role, { kind }: Call): boolean => CALLS_OF[role].includes(kind);
 
 /** Returns which of the API's paths this is. Any other path is the app's. */
 export function resourceOf({ pathname }: URL): string | undefined {
-  const match = /^\/conclave\/approvals(\/find|\/withdraw|\/receipts|\/erase)?\/?$/.exec(pathname);
+  const match = /^\/conclave\/approvals(\/find|\/withdraw|\/health|\/receipts|\/restoring|\/erase)?\/?$/.exec(pathname);
   return match ? (match[1] ?? "/") : undefined;
 }
 
@@ -93,6 +97,12 @@ export function parseCall(method: string, url: URL, headers: Headers): Call {
     case "POST /receipts":
       parametersOf(url);
       return { kind: "restore", body: bodyLabelOf(headers, { jsonBytesMax: ENTRY_BYTES_MAX }) };
+    case "POST /restoring":
+      parametersOf(url);
+      return { kind: "restoring", body: bodyLabelOf(headers) };
+    case "GET /health":
+      parametersOf(url);
+      return { kind: "health" };
     case "POST /erase":
       parametersOf(url);
       return { kind: "erase", body: bodyLabelOf(headers) };

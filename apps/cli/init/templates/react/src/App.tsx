@@ -9,7 +9,8 @@ import { SHOP } from "./shop.ts";
 
 /** With these errors, this browser's device does not open again. Only its user may delete it: it may have the only copy of a message. */
 const isBeyondRepair = (error: unknown) =>
-  error instanceof ConclaveError && ["key-used-elsewhere", "agent-lost", "corrupt"].includes(error.code);
+  error instanceof ConclaveError &&
+  ["key-used-elsewhere", "agent-lost", "corrupt", "registry-untrusted"].includes(error.code);
 
 export function App({ user }: { user: string }) {
   const { status, error, retry, reset } = useConnection();
