@@ -22,25 +22,22 @@ const FRAMING_BYTES: usize = 64;
 pub(crate) struct Upload {
     bytes: Vec<u8>,
     memory: Permit,
-    began_at: Instant,
-    grew_at: Instant,
+    /// A leaky bucket. Its cap keeps a fast start from paying for a long stall.
+    deadline: Instant,
 }
 
 impl Upload {
     pub(crate) fn begin(memory: Permit) -> Upload {
-        let now = Instant::now();
         Upload {
             bytes: Vec::new(),
             memory,
-            began_at: now,
-            grew_at: now,
+            deadline: Instant::now() + UPLOAD_WITHIN,
         }
     }
 
     /// When more bytes must have arrived.
     pub(crate) fn deadline(&self) -> Instant {
-        let earned = Duration::from_secs(self.bytes.len() as u64 / UPLOAD_BYTES_PER_SECOND_MIN);
-        (self.began_at + UPLOAD_WITHIN + earned).min(self.grew_at + UPLOAD_PAUSE_MAX)
+        self.deadline
     }
 
     /// Adds `data`. Returns `false` if the client's quota has no room for it.
@@ -50,7 +47,8 @@ impl Upload {
         if has_room {
             // Copied, because a tiny frame would keep its whole read buffer alive.
             self.bytes.extend_from_slice(data);
-            self.grew_at = Instant::now();
+            let earned = Duration::from_micros(data.len() as u64 * 1_000_000 / UPLOAD_BYTES_PER_SECOND_MIN);
+            self.deadline = (self.deadline + earned).min(Instant::now() + UPLOAD_PAUSE_MAX);
         }
         has_room
     }
@@ -106,6 +104,25 @@ pub(crate) async fn read(
                 Status::unavailable("too many large requests at once"),
                 StatusCode::SERVICE_UNAVAILABLE,
             ));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::quota::Pool;
+
+    #[tokio::test(start_paused = true)]
+    async fn single_bytes_do_not_keep_a_large_upload_alive_and_a_slow_link_does() {
+        for (bytes_per_second, is_alive) in [(1, false), (4_096, true)] {
+            let mut upload = Upload::begin(Pool::new(2 << 20, 2 << 20).permit(None));
+            assert!(upload.push(&vec![0; 1 << 20]));
+            for _ in 0..60 {
+                tokio::time::advance(Duration::from_secs(1)).await;
+                assert!(upload.push(&vec![0; bytes_per_second]));
+            }
+            assert_eq!(upload.deadline() > Instant::now(), is_alive);
         }
     }
 }
