@@ -1,58 +1,15 @@
 // @ts-check
-// The bodies of a file's upload and download. Each step has a deadline, because it holds a lease on memory.
+// The body of a file's download. Each step has a deadline, because it holds a lease on memory.
 
 /** @import { FileSource } from "./index.js" */
 import { waitUntil } from "cloudflare:workers";
 import { InstanceWatch } from "./instance.js";
 import { within } from "./platform.js";
 
-/** How long a client may take to send or to read one step, which is at most 1 MiB. */
+/** How long a client may take to read one step, which is at most 1 MiB. */
 const STEP_MS = 60_000;
-/** How long the body of a refused upload is discarded. */
-const DISCARD_MS = 10_000;
-
-/** The body of an upload. */
-export class FileBody {
-  /** @type {ReadableStreamDefaultReader<Uint8Array> | undefined} */
-  #reader;
-  /** @type {Uint8Array | undefined} What the last read had beyond its step. */
-  #rest;
-
-  constructor(/** @type {Request} */ request) {
-    this.#reader = request.body?.getReader();
-  }
-
-  async #next() {
-    const rest = this.#rest;
-    this.#rest = undefined;
-    return rest ?? (await this.#reader?.read())?.value;
-  }
-
-  /** The next `bytes`, or fewer at the end of the body. `undefined` after the deadline. */
-  read(/** @type {number} */ bytes) {
-    // The pieces are copied at once: a body that comes byte by byte would otherwise take far more than its length.
-    const fill = async (/** @type {Uint8Array} */ step) => {
-      let filled = 0;
-      for (let piece; filled < bytes && (piece = await this.#next()); ) {
-        const taken = piece.subarray(0, bytes - filled);
-        if (taken.length < piece.length) this.#rest = piece.subarray(taken.length);
-        step.set(taken, filled);
-        filled += taken.length;
-      }
-      return step.subarray(0, filled);
-    };
-    return within(STEP_MS, fill(new Uint8Array(bytes)));
-  }
-
-  /** Skips up to `bytes`. A client that is still sending would see a network error in place of the status. */
-  async discard(/** @type {number} */ bytes) {
-    const skip = async () => {
-      for (let piece, left = bytes; left >= 0 && (piece = await this.#next()); ) left -= piece.length;
-    };
-    // Expected: the upload breaks off. The client gets the same refusal.
-    await within(DISCARD_MS, skip()).catch(() => {});
-  }
-}
+/** How often a step that waits for its client checks whether the download was evicted. */
+const EVICTION_CHECK_MS = 1_000;
 
 /**
  * Sends the bytes of `source` as fast as the client reads them. After a failure, the body is shorter than its
@@ -66,7 +23,10 @@ export function fileResponse(headers, length, source) {
   const send = async () => {
     for (let bytes; (bytes = await source.next()); ) {
       const written = writer.write(bytes).then(() => true);
-      if (!(await within(STEP_MS, written))) throw new Error("the client does not read the file");
+      for (let waitedMs = 0; !(await within(EVICTION_CHECK_MS, written)); ) {
+        waitedMs += EVICTION_CHECK_MS;
+        if (waitedMs >= STEP_MS || source.isEvicted()) throw new Error("the client does not read the file");
+      }
     }
     await writer.close();
   };

@@ -1,11 +1,12 @@
 // @ts-check
-// Reads and sends the bodies of unary calls. Both have a deadline, because they hold a lease on memory.
+// Reads and sends the bodies of unary calls, and reads uploaded files. All have a deadline, because they hold a lease on memory.
 
 import { waitUntil } from "cloudflare:workers";
 import { concatenate, within } from "./platform.js";
 
-/** How long a client may take to send a request, or to read a response. */
+/** How long a client may take to send `STEP_BYTES` of a request, or to read a response. */
 const TRANSFER_MS = 60_000;
+const STEP_BYTES = 1 << 20;
 /** The runtime asks for the first piece of a response at once, unless the client has already gone. */
 const FIRST_PIECE_MS = 5_000;
 /** How long the body of a refused request is discarded. */
@@ -24,6 +25,8 @@ export class Upload {
   /** @type {Uint8Array[]} */
   #pieces = [];
   #bytes = 0;
+  /** When `#bytes` must have reached `untilBytes`. */
+  #step = { untilBytes: 0, deadlineMs: 0 };
 
   constructor(/** @type {Request} */ request) {
     this.#request = request;
@@ -39,7 +42,7 @@ export class Upload {
       const piece = (await this.#reader?.read())?.value;
       if (!piece) break;
       this.#bytes += piece.length;
-      if (keep) this.#pieces.push(piece);
+      if (keep && piece.length > 0) this.#pieces.push(piece);
     }
     return concatenate(this.#pieces);
   }
@@ -63,7 +66,7 @@ export class Upload {
 
   /** Removes the first `bytes`, which have been read. The other methods then see only the rest of the body. */
   dropFirst(/** @type {number} */ bytes) {
-    this.#pieces = [concatenate(this.#pieces).subarray(bytes)];
+    this.#pieces = [concatenate(this.#pieces).subarray(bytes)].filter((rest) => rest.length > 0);
     this.#bytes -= bytes;
     if (this.length !== undefined) this.length -= bytes;
   }
@@ -75,8 +78,22 @@ export class Upload {
     return within(TRANSFER_MS, body);
   }
 
+  /** Removes and returns the next 1 to `bytesMax` bytes, or none at the end of the body. `undefined` after the deadline. */
+  async next(/** @type {number} */ bytesMax) {
+    if (this.#pieces.length === 0) {
+      if (this.#bytes >= this.#step.untilBytes)
+        this.#step = { untilBytes: this.#bytes + STEP_BYTES, deadlineMs: Date.now() + TRANSFER_MS };
+      const leftMs = this.#step.deadlineMs - Date.now();
+      if (leftMs <= 0 || !(await within(leftMs, this.#readTo(this.#bytes + 1)))) return undefined;
+    }
+    const piece = this.#pieces.shift() ?? new Uint8Array();
+    if (piece.length > bytesMax) this.#pieces.unshift(piece.subarray(bytesMax));
+    return piece.subarray(0, bytesMax);
+  }
+
   /** Skips the rest of the body without keeping it, unless the body is longer than `bytes`. */
   async discard(/** @type {number} */ bytes) {
+    this.#pieces = [];
     if ((this.length ?? 0) > bytes) return;
     // Expected: the upload breaks off. The client gets the same refusal.
     await within(DISCARD_MS, this.#readTo(bytes + 1, false)).catch(() => {});

@@ -121,6 +121,9 @@ extern "C" {
     #[wasm_bindgen(method, catch)]
     pub(crate) async fn read(this: &Upload, bytes: usize) -> Result<JsValue, JsValue>;
 
+    #[wasm_bindgen(method, catch)]
+    pub(crate) async fn next(this: &Upload, bytes_max: usize) -> Result<JsValue, JsValue>;
+
     #[wasm_bindgen(method)]
     pub(crate) async fn discard(this: &Upload, bytes: usize);
 
@@ -136,17 +139,6 @@ extern "C" {
 
 #[wasm_bindgen(raw_module = "./files.js")]
 extern "C" {
-    pub(crate) type FileBody;
-
-    #[wasm_bindgen(constructor)]
-    pub(crate) fn new(request: &Request) -> FileBody;
-
-    #[wasm_bindgen(method, catch)]
-    pub(crate) async fn read(this: &FileBody, bytes: usize) -> Result<JsValue, JsValue>;
-
-    #[wasm_bindgen(method)]
-    pub(crate) async fn discard(this: &FileBody, bytes: u32);
-
     #[wasm_bindgen(js_name = fileResponse)]
     pub(crate) fn file_response(headers: Headers, length: f64, source: FileSource) -> Response;
 }

@@ -13,7 +13,7 @@ use conclave_grpc_web::{
     server,
     socket_calls::{CALL_BYTES_MAX, CallBudget, SUBPROTOCOL},
 };
-use conclave_limits::Lease;
+use conclave_limits::{Caller, Lease};
 use conclave_proto::{
     Rpc as _,
     conclave::registry::v1::registry_service::Lookup,
@@ -52,7 +52,6 @@ pub(crate) fn accept(upgrade: &Head, path: &str, platform: &WorkerPlatform) -> O
     let settings = environment::settings(&platform.env).ok()?;
     // A foreign page must not hold the memory of its visitor's address.
     caller::check_arrival(upgrade, &settings).ok()?;
-    let memory = upgrade.early_memory(platform, EARLY_BYTES_MAX)?;
     // A handshake's headers never change, but a cookie is renewed, or replaced by another user's. A call must show the
     // login of its own moment, so such calls use HTTP.
     let calls_max = if upgrade.may_carry_login() {
@@ -63,25 +62,30 @@ pub(crate) fn accept(upgrade: &Head, path: &str, platform: &WorkerPlatform) -> O
     let calls = SocketCalls {
         upgrade: upgrade.clone(),
         platform: platform.clone(),
+        caller: caller::anonymous(upgrade),
         links: None,
         budget: Rc::new(RefCell::new(CallBudget::new(calls_max))),
     };
     let socket = CallSocket::new(SUBPROTOCOL, EARLY_BYTES_MAX);
     let response = socket.response();
     platform.spawn(async move {
-        if let Ok(first) = socket.first_message().await.dyn_into::<Uint8Array>()
-            && let Err(status) = open_stream(&socket, &first, calls).await
-        {
+        if let Err(status) = open_stream(&socket, calls).await {
             let trailers = server::error_response(Encoding::Binary, &status);
             socket.refuse(trailers[..].into(), status.code.number().into());
         }
-        drop(memory);
     });
     Some(response)
 }
 
-/// Admits the caller that the `first` message names, and starts its stream.
-async fn open_stream(socket: &CallSocket, first: &Uint8Array, mut calls: SocketCalls) -> Result<(), Status> {
+/// Admits the caller that the first message names, and starts its stream.
+async fn open_stream(socket: &CallSocket, mut calls: SocketCalls) -> Result<(), Status> {
+    let first = calls
+        .upgrade
+        .wait_for_stranger(&calls.platform, EARLY_BYTES_MAX, socket.first_message());
+    let Ok(first) = first.await?.dyn_into::<Uint8Array>() else {
+        // The socket has closed.
+        return Ok(());
+    };
     let settings = environment::settings(&calls.platform.env)?;
     let (frame, _) = CallHead::split(&first.to_vec()).map_err(|error| Status::internal(error.to_string()))?;
     let mut call = calls.call(Subscribe::PATH, frame);
@@ -102,6 +106,7 @@ async fn open_stream(socket: &CallSocket, first: &Uint8Array, mut calls: SocketC
     let greeting = message(fields, &calls.budget.borrow(), &[]);
     let max_bytes = bytes_limit(settings.backend.limits.max_response_bytes);
     let source = BodySource::new(session, Encoding::Binary, max_bytes, call.recording);
+    calls.caller = call.caller;
     calls.links = Some(requests.shard_links());
     socket.run(greeting, source.frame_by_frame(), requests, calls);
     Ok(())
@@ -112,6 +117,8 @@ async fn open_stream(socket: &CallSocket, first: &Uint8Array, mut calls: SocketC
 pub struct SocketCalls {
     upgrade: Head,
     platform: WorkerPlatform,
+    /// The caller of the socket's stream, once it is admitted.
+    caller: Caller,
     /// The connections of the socket's stream, once it is open.
     links: Option<ShardLinks<WorkerPlatform>>,
     budget: Rc<RefCell<CallBudget>>,
@@ -157,14 +164,11 @@ impl SocketCalls {
 }
 
 impl SocketCalls {
-    /// Each call counts as the longest. That limits how many calls an address runs at once, over all its sockets.
+    /// Each call counts as the longest. That limits how many calls a caller runs at once, over all its sockets.
     fn acquire_memory(&self) -> Option<Lease> {
         let settings = environment::settings(&self.platform.env).ok()?;
         let backend = self.platform.backend(&settings.backend);
-        backend.acquire_for_socket_call(
-            CALL_BYTES_MAX as u64,
-            &CallContext::of(caller::anonymous(&self.upgrade)),
-        )
+        backend.acquire_for_socket_call(CALL_BYTES_MAX as u64, &CallContext::of(self.caller.clone()))
     }
 
     fn call(&self, path: &str, frame: CallHead) -> Call {

@@ -75,7 +75,7 @@ impl Call {
             None => Login::NotOffered,
         };
         if let Login::User(_) | Login::Program(_) | Login::OwnAgent(_) = of_app {
-            return Ok(anonymous(&self.head).with_login(of_app));
+            return Ok(at_address(&self.head).with_login(of_app));
         }
         let caller = match self.authenticate(settings, has_proof).await? {
             Some(credential) => identify(self.head.address(), credential),
@@ -85,6 +85,8 @@ impl Call {
                     .inspect_err(|_| self.recording.rejected(Rejection::Missing.reason()))?;
                 anonymous(&self.head)
             }
+            // Nobody has a login here, so all callers are alike.
+            None if settings.credentials.is_none() => at_address(&self.head),
             None => anonymous(&self.head),
         };
         Ok(match settings.registry.policy.login_of(caller.claims()) {
@@ -152,8 +154,12 @@ pub(crate) fn check_arrival(head: &Head, settings: &Settings) -> Result<(), Stat
     settings.check_arrival(&arrival)
 }
 
-/// The caller of a request whose credential is not known yet.
+/// The caller of a request that has no credential, or whose credential is not known yet: a guest.
 pub(crate) fn anonymous(head: &Head) -> Caller {
+    at_address(head).into_guest()
+}
+
+fn at_address(head: &Head) -> Caller {
     Caller::anonymous(address_id(head.address()))
 }
 

@@ -102,6 +102,7 @@ impl Call {
         let (session, requests) = within(&context, backend.duplex(&self.path, &context)).await??;
         let max_bytes = bytes_limit(configuration.limits.max_request_bytes);
         let received = self.recording.request_bytes.clone();
-        Ok((session, RequestSink::new(requests, encoding, max_bytes, received)))
+        let sink = RequestSink::new(requests, backend.memory(&context), encoding, max_bytes, received);
+        Ok((session, sink))
     }
 }

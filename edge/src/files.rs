@@ -11,17 +11,17 @@ use conclave_topiclog::{
     files::{self, DOWNLOAD_HEADERS, Digest, FILE_BYTES_MAX, TICKET_HEADER},
 };
 use js_sys::Uint8Array;
-use wasm_bindgen::{JsCast as _, prelude::wasm_bindgen};
+use wasm_bindgen::prelude::wasm_bindgen;
 use worker::web_sys::Response;
 
 use crate::{
-    bindings::{FileBody, file_response},
+    bindings::{Upload, file_response},
     caller, environment,
     head::Head,
     platform::{PassedResponse, WorkerPlatform},
     recording::Recording,
     response::{plain, to_headers},
-    upload::arrived,
+    upload::next_piece,
 };
 
 /// The methods that a file's path takes.
@@ -75,22 +75,24 @@ impl FileRequest {
     }
 
     async fn upload(self) -> Response {
-        let body = FileBody::new(self.head.request());
+        let body = Upload::new(self.head.request());
         let head = PutFile {
             digest: self.digest,
             ticket: self.head.header(TICKET_HEADER).unwrap_or_default(),
             length: (self.head.header("content-length")).and_then(|length| length.parse().ok()),
         };
         let read = async |bytes| {
-            let step = arrived(body.read(bytes).await)?.unchecked_into::<Uint8Array>();
-            self.recording.request_bytes.add(step.length() as usize);
-            Ok(step.to_vec().into())
+            let piece = next_piece(&body, bytes).await?;
+            self.recording.request_bytes.add(piece.len());
+            Ok(piece)
         };
         let stored = async { self.admit().await?.put_file(head, read, &self.context).await };
         match stored.await {
             Ok(()) => self.respond(Code::Ok, 201, &[], &[]),
             Err(refusal) => {
-                body.discard(FILE_BYTES_MAX).await;
+                self.head
+                    .skip(&body, FILE_BYTES_MAX as usize, &self.platform)
+                    .await;
                 self.refuse(&refusal)
             }
         }
@@ -162,6 +164,15 @@ pub struct FileSource(RefCell<Option<(Download<WorkerPlatform>, Recording)>>);
 #[wasm_bindgen]
 #[allow(unreachable_pub, reason = "wasm-bindgen exports only what is public")]
 impl FileSource {
+    /// Whether the download has lost its memory, and must break off.
+    #[wasm_bindgen(js_name = isEvicted)]
+    pub fn is_evicted(&self) -> bool {
+        let running = self.0.borrow();
+        running
+            .as_ref()
+            .is_some_and(|(download, _)| download.is_evicted())
+    }
+
     /// Returns the next bytes, or `undefined` after the last or after a failure. Calls must not overlap.
     pub async fn next(&self) -> Option<Uint8Array> {
         let (mut download, recording) = self.0.take()?;

@@ -6,11 +6,10 @@ use std::{net::IpAddr, rc::Rc};
 use bytes::Bytes;
 use conclave_credentials::bearer;
 use conclave_grpc_web::{
-    Encoding,
+    Encoding, Status,
     head_frame::{self, CallHead, HEAD_BYTES_MAX},
     server::{Accepted, Refusal, RequestHead},
 };
-use conclave_limits::Lease;
 use conclave_proto::RpcKind;
 use conclave_topiclog::{Backend, CallContext};
 use js_sys::Uint8Array;
@@ -132,10 +131,9 @@ impl Head {
     /// call with HTTP headers.
     pub(crate) async fn unpack(self, path: &str, platform: &WorkerPlatform) -> (Self, RequestBody) {
         let upload = Upload::new(self.request());
-        if self.may_have_frame(path)
-            && let Some(_memory) = self.early_memory(platform, 2 * HEAD_BYTES_MAX)
-        {
-            return match take_frame(&upload).await {
+        if self.may_have_frame(path) {
+            let taken = self.wait_for_stranger(platform, 2 * HEAD_BYTES_MAX, take_frame(&upload));
+            return match taken.await.ok().flatten() {
                 Some(frame) => (self.with_frame(frame), RequestBody::Upload(upload)),
                 // This stranger has had its time. Do not wait for the rest of its body.
                 None => (self, RequestBody::Arrived(Bytes::new())),
@@ -144,12 +142,26 @@ impl Head {
         (self, RequestBody::Upload(upload))
     }
 
-    /// Acquires memory for bytes that arrive before their caller is admitted. They count for the caller's address.
-    pub(crate) fn early_memory(&self, platform: &WorkerPlatform, bytes: usize) -> Option<Lease> {
-        let settings = environment::settings(&platform.env).ok()?;
-        platform
-            .backend(&settings.backend)
-            .acquire_before_admission(bytes as u64, &CallContext::of(caller::anonymous(self)))
+    /// Runs `wait`, in which the client can send `bytes` without being admitted. See [`Backend::wait_for_stranger`].
+    pub(crate) async fn wait_for_stranger<T>(
+        &self,
+        platform: &WorkerPlatform,
+        bytes: usize,
+        wait: impl Future<Output = T>,
+    ) -> Result<T, Status> {
+        // Without settings nobody is served, so nothing needs protection.
+        let Ok(settings) = environment::settings(&platform.env) else {
+            return Ok(wait.await);
+        };
+        let context = CallContext::of(caller::anonymous(self));
+        let backend = platform.backend(&settings.backend);
+        backend.wait_for_stranger(bytes as u64, wait, &context).await
+    }
+
+    /// Skips the rest of a refused `upload`, unless it is longer than `bytes`.
+    pub(crate) async fn skip(&self, upload: &Upload, bytes: usize, platform: &WorkerPlatform) {
+        // Expected: there is no room to wait. The client gets its refusal at once.
+        let _ = self.wait_for_stranger(platform, 0, upload.discard(bytes)).await;
     }
 
     fn may_have_frame(&self, path: &str) -> bool {

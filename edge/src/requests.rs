@@ -3,35 +3,41 @@
 //! A request body may be split anywhere, and its end closes the client's side. On a WebSocket, every message is one
 //! frame, and a trailer frame closes the client's side.
 
-use std::cell::RefCell;
-
 use conclave_grpc_web::{Encoding, Frame, FrameDecoder, FrameError, Status, frame};
-use conclave_topiclog::{Requests, ShardLinks};
+use conclave_limits::{Eviction, Lease, Transfer};
+use conclave_topiclog::{Requests, ShardLinks, busy};
 use js_sys::Uint8Array;
 use wasm_bindgen::prelude::wasm_bindgen;
 
-use crate::{platform::WorkerPlatform, recording::ReceivedBytes};
+use crate::{platform::WorkerPlatform, recording::ReceivedBytes, time};
 
 /// Passes a client's frames to its stream session.
 #[wasm_bindgen]
 pub struct RequestSink {
     requests: Requests<WorkerPlatform>,
-    decoder: RefCell<FrameDecoder>,
+    /// Holds the incomplete frame of a request body.
+    decoder: Transfer<FrameDecoder>,
     max_request_bytes: usize,
     received: ReceivedBytes,
 }
 
 impl RequestSink {
     /// Creates a sink that rejects frames longer than `max_request_bytes` and counts their bytes in `received`.
+    /// The empty lease `memory` counts an incomplete frame.
     pub(crate) fn new(
         requests: Requests<WorkerPlatform>,
+        memory: Lease,
         encoding: Encoding,
         max_request_bytes: usize,
         received: ReceivedBytes,
     ) -> Self {
         Self {
             requests,
-            decoder: RefCell::new(FrameDecoder::new(encoding, max_request_bytes)),
+            decoder: Transfer::upload(
+                memory,
+                FrameDecoder::new(encoding, max_request_bytes),
+                time::now_ns(),
+            ),
             max_request_bytes,
             received,
         }
@@ -39,6 +45,12 @@ impl RequestSink {
 
     pub(crate) fn shard_links(&self) -> ShardLinks<WorkerPlatform> {
         self.requests.shard_links()
+    }
+
+    /// Drops an incomplete frame, and fails the stream.
+    fn fail(&self, status: Status) {
+        self.decoder.finish();
+        self.requests.fail(status);
     }
 
     fn take(&self, frame: Result<Frame, FrameError>) {
@@ -55,19 +67,28 @@ impl RequestSink {
     /// Adds a piece of a request body. If it returns false, await [`RequestSink::ready`] before the next piece.
     pub fn push(&self, piece: Vec<u8>) -> bool {
         self.received.add(piece.len());
-        let mut decoder = self.decoder.borrow_mut();
-        decoder.push_bytes(piece.into());
-        while let Some(frame) = decoder.next_frame().transpose() {
-            let is_over = frame.is_err();
-            self.take(frame);
-            if is_over {
-                break;
-            }
+        let (length, now_ns) = (piece.len() as u64, time::now_ns());
+        let decoded = self.decoder.with(|memory, decoder| {
+            let frames = decode(decoder, piece);
+            let bytes = decoder.buffered_bytes() as u64;
+            memory
+                .try_resize_evicting(bytes, 0, Eviction::All, now_ns)
+                .then_some((frames, bytes))
+        });
+        let Some((frames, incomplete_bytes)) = decoded.flatten() else {
+            self.fail(busy("memory"));
+            return true;
+        };
+        frames.into_iter().for_each(|frame| self.take(frame));
+        if self.requests.is_over() {
+            self.decoder.finish();
         }
-        if !self.requests.keep_incomplete(decoder.buffered_bytes()) {
-            *decoder = FrameDecoder::new(Encoding::Binary, 0);
+        let is_ready = self.requests.is_ready();
+        match is_ready && incomplete_bytes > 0 {
+            true => self.decoder.received(length, now_ns),
+            false => self.decoder.pause(),
         }
-        self.requests.is_ready()
+        is_ready
     }
 
     /// Resolves when another piece may follow.
@@ -77,9 +98,10 @@ impl RequestSink {
 
     /// The request body has ended.
     pub fn end(&self) {
-        match self.decoder.borrow_mut().finish() {
-            Ok(()) => self.requests.end(),
-            Err(error) => self.requests.fail(error.to_request_status()),
+        match self.decoder.finish().map(|(_, mut decoder)| decoder.finish()) {
+            Some(Ok(())) => self.requests.end(),
+            Some(Err(error)) => self.fail(error.to_request_status()),
+            None => self.fail(busy("memory")),
         }
     }
 
@@ -113,6 +135,18 @@ impl RequestSink {
 
     /// The client has gone.
     pub fn lost(&self) {
-        self.requests.fail(Status::cancelled("the client disconnected"));
+        self.fail(Status::cancelled("the client disconnected"));
     }
+}
+
+/// Adds `piece`, and returns the frames that it completes, up to the first error.
+fn decode(decoder: &mut FrameDecoder, piece: Vec<u8>) -> Vec<Result<Frame, FrameError>> {
+    decoder.push_bytes(piece.into());
+    let mut frames = Vec::new();
+    while !matches!(frames.last(), Some(Err(_)))
+        && let Some(frame) = decoder.next_frame().transpose()
+    {
+        frames.push(frame);
+    }
+    frames
 }

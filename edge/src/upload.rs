@@ -1,9 +1,10 @@
-//! Reads the body of a call that has one message, after checking its length and acquiring its memory.
+//! Reads the body of a call that has one message, after checking its length. Its memory is counted as it arrives.
 //!
 //! The body of a refused call is never kept. But a client that is still sending would see a network error in place of the
 //! status, so a body of a plausible length is skipped first. A longer one is not read at all.
 
 use bytes::Bytes;
+use conclave_credentials::public_path;
 use conclave_grpc_web::{Encoding, Status, server::UnaryRequest};
 use conclave_limits::Lease;
 use conclave_topiclog::{Backend, CallContext, TRANSPORT_CEILING_BYTES};
@@ -42,7 +43,22 @@ impl RequestBody {
         }
     }
 
-    /// Reads the whole body, or at least its first `bytes`.
+    /// How many bytes to read for a message of at most `max_bytes`. Fails with OUT_OF_RANGE if the body declares more.
+    async fn bytes_max(&self, encoding: Encoding, max_bytes: usize) -> Result<usize, Status> {
+        let longest = body_bytes_max(max_bytes);
+        let length = self
+            .declared_length(encoding)
+            .await?
+            .map_or(longest, |length| length as usize);
+        if length > longest {
+            return Err(Status::out_of_range(format!(
+                "the request is longer than {max_bytes} bytes"
+            )));
+        }
+        Ok(length + FRAMING_BYTES)
+    }
+
+    /// Reads the whole body, or at least its first `bytes`. No pool counts them.
     pub(crate) async fn read(&self, bytes: usize) -> Result<Vec<u8>, Status> {
         match self {
             Self::Arrived(all) => Ok(all.to_vec()),
@@ -78,7 +94,7 @@ impl Call {
         if read.is_err() {
             // A client that has not read the configuration may send up to the ceiling, and must get OUT_OF_RANGE (API-281).
             let plausible = self.short_request_bytes().unwrap_or(TRANSPORT_CEILING_BYTES);
-            body.discard(skipped_bytes_max(bytes_limit(plausible))).await;
+            self.skip(&body, bytes_limit(plausible)).await;
         }
         read
     }
@@ -86,7 +102,15 @@ impl Call {
     /// Skips the body of a refused call. A bidirectional call's body may not end before the response starts.
     pub(crate) async fn discard_body(&self, body: &RequestBody) {
         if !self.is_bidirectional() {
-            body.discard(skipped_bytes_max(self.request_bytes_max())).await;
+            self.skip(body, self.request_bytes_max()).await;
+        }
+    }
+
+    async fn skip(&self, body: &RequestBody, max_request_bytes: usize) {
+        if let RequestBody::Upload(upload) = body {
+            self.head
+                .skip(upload, skipped_bytes_max(max_request_bytes), &self.platform)
+                .await;
         }
     }
 
@@ -98,23 +122,29 @@ impl Call {
         context: &CallContext,
     ) -> Result<(Bytes, Lease), Status> {
         let max_bytes = self.request_bytes_max();
-        let declared = body.declared_length(encoding).await?;
-        let longest = body_bytes_max(max_bytes);
-        let length = declared.map_or(longest, |length| length as usize);
-        if length > longest {
-            return Err(Status::out_of_range(format!(
-                "the request is longer than {max_bytes} bytes"
-            )));
-        }
-        let mut memory = backend.acquire_for_request(length as u64, context).await?;
-        let bytes = body.read(length + FRAMING_BYTES).await?;
-        if declared.is_none() {
-            drop(memory);
-            memory = backend.acquire_for_request(bytes.len() as u64, context).await?;
-        }
+        let (bytes, memory) = if public_path::is_public(&self.path) {
+            // Anybody can make these calls, so they use no memory of admitted callers. Their requests are short.
+            let read = async { body.read(body.bytes_max(encoding, max_bytes).await?).await };
+            let bytes = backend
+                .wait_for_stranger(max_bytes as u64, read, context)
+                .await??;
+            (bytes.into(), Lease::default())
+        } else {
+            let bytes_max = body.bytes_max(encoding, max_bytes).await? as u64;
+            match body {
+                RequestBody::Upload(upload) => {
+                    let read = async |bytes| next_piece(upload, bytes).await;
+                    backend.receive_request(bytes_max, read, context).await?
+                }
+                RequestBody::Arrived(bytes) => (
+                    bytes.clone(),
+                    backend.acquire_for_request(bytes.len() as u64, context).await?,
+                ),
+            }
+        };
         self.recording.request_bytes.add(bytes.len());
         let mut reader = UnaryRequest::new(encoding, max_bytes);
-        reader.push(bytes.into());
+        reader.push(bytes);
         Ok((reader.finish()?, memory))
     }
 
@@ -135,8 +165,14 @@ impl Call {
     }
 }
 
+/// The next 1 to `bytes_max` bytes of `upload`, or none at its end.
+pub(crate) async fn next_piece(upload: &Upload, bytes_max: usize) -> Result<Bytes, Status> {
+    let piece = arrived(upload.next(bytes_max).await)?;
+    Ok(piece.unchecked_into::<Uint8Array>().to_vec().into())
+}
+
 /// Converts a failed or late read to a status.
-pub(crate) fn arrived(read: Result<JsValue, JsValue>) -> Result<JsValue, Status> {
+fn arrived(read: Result<JsValue, JsValue>) -> Result<JsValue, Status> {
     match read {
         Ok(value) if value.is_undefined() => {
             Err(Status::deadline_exceeded("the request did not arrive in time"))

@@ -181,9 +181,14 @@ test("a socket ends for another RPC, an oversized call, a missing head frame, or
   assert.equal(await (await openSocket(t, [Buffer.alloc(40_000)])).closed(), 1001);
 });
 
-test("silent sockets are limited, and take no room from the calls of an admitted one", async (t) => {
-  const admitted = await openSocket(t, [head(SIGNED_IN)]);
-  await admitted.greeting();
-  for (let silent = 0; (await openSocket(t, [])).protocol === "conclave.calls"; silent += 1) assert.ok(silent < 200);
-  assert.equal(grpcStatus(await admitted.call(SIGNED_IN)), 0);
+test("silent sockets are limited, and take nothing from a caller that is prompt", async (t) => {
+  const silent = [];
+  while (silent.length < 90) silent.push(await openSocket(t, []));
+  assert.equal(await silent.at(-1).closed(), 4008);
+  const prompt = await openSocket(t, [head(SIGNED_IN)]);
+  assert.equal(prompt.protocol, "conclave.calls");
+  assert.deepEqual([grpcStatus(await prompt.call(SIGNED_IN)), grpcStatus(await post(SIGNED_IN))], [0, 0]);
+  const body = frame(Buffer.alloc(0));
+  const headers = { "content-type": "application/grpc-web+proto" };
+  assert.equal(grpcStatus(await request(deployment.url, "/grpc.health.v1.Health/Check", { headers, body })), 0);
 });

@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { test } from "node:test";
+import { after, before, describe, test } from "node:test";
+import { registerAgent } from "../support/agents.mjs";
 import { ATTACKER, whileRefused } from "../support/attacked.mjs";
 import * as exceedMemory from "../support/attacks/exceed_memory.mjs";
 import { Code } from "../support/clients.mjs";
@@ -68,6 +69,68 @@ test("the isolate stays under 128 MB while four callers take all the memory they
   const wasm = await wasmBytes(url);
   t.diagnostic(`JavaScript: ${javascript} bytes; WebAssembly: ${wasm} bytes`);
   assert.ok(javascript + wasm < 128 * MB);
+});
+
+describe("requests that stop halfway", () => {
+  const KEY = "k".repeat(32);
+  const HALF = frame(Buffer.alloc(4 * MB)).subarray(0, 3.9 * MB);
+  const large = envelopes.groupMessageOf(MB);
+  const publishOf = (length) => bodyOf("PublishRequest", { envelopes: Array.from({ length }, () => variantOf(large)) });
+  let deployment;
+  before(async () => {
+    const credentials = { CONCLAVE_AUTH_ENABLED: true, CONCLAVE_AUTH_API_KEY_app: KEY, CONCLAVE_AUTH_AGENTS: true };
+    deployment = await Deployment.start({ shards: 1, direct: true, variables: { ...ANY_RATE, ...credentials } });
+  });
+  after(() => deployment?.stop());
+
+  const from = (host, headers = { authorization: `Bearer ${KEY}` }) => ({
+    url: deployment.url,
+    headers: { ...headers, "cf-connecting-ip": `192.0.2.${host}` },
+  });
+
+  /** Sends half a frame on a stream of each caller. The result tells whether one has ended for lack of memory. */
+  async function stall(t, callers) {
+    const streams = [];
+    for (const { url, headers } of callers) {
+      const stream = await TRANSPORTS["an open request body"].open(url, { headers });
+      t.after(() => stream.leave());
+      await stream.sendFrame(HALF);
+      streams.push(stream);
+    }
+    return () => {
+      // An evicted stream ends at its next byte.
+      for (const stream of streams) stream.sendFrame(Buffer.alloc(1));
+      return streams.some(({ ended }) => ended?.status === Code.ResourceExhausted);
+    };
+  }
+
+  test("in a body give way to their caller's next uploads, which then finish after each other", async (t) => {
+    const upload = begin({ ...from(1), cut: t.signal }, PUBLISH, 4 * MB);
+    const answered = once(upload, "response");
+    await new Promise((resolve) => upload.write(HALF, resolve));
+    await until("the upload to be evicted", async () => {
+      assert.equal(await call(from(1), PUBLISH, publishOf(4)), "ok");
+      return Promise.race([answered, false]);
+    });
+    assert.equal(Number((await answered)[0].headers["grpc-status"]), Code.ResourceExhausted);
+    const outcomes = await Promise.all([1, 2, 3].map(() => call(from(1), PUBLISH, publishOf(3))));
+    assert.deepEqual(outcomes, ["ok", "ok", "ok"]);
+  });
+
+  test("in a stream's frame give way too", async (t) => {
+    const hasEnded = await stall(t, [from(2), from(2)]);
+    await until("a stream to be evicted", async () => {
+      assert.equal(await call(from(2), PUBLISH, publishOf(4)), "ok");
+      return hasEnded();
+    });
+  });
+
+  test("without a credential get half of the memory, from any number of addresses", async (t) => {
+    const { headers } = await registerAgent(deployment.url, "guest", from(3));
+    const guests = Array.from({ length: 7 }, (_, number) => from(10 + number, headers));
+    await until("a guest to lose its stream", await stall(t, guests));
+    assert.equal(await call(from(10), PUBLISH, publishOf(4)), "ok");
+  });
 });
 
 test("a topic of a stream takes less than 100 bytes, in the session and the shard together", async (t) => {

@@ -88,7 +88,7 @@ export class Starter {
   }
 }
 
-const cookieOf = (user) => ({ cookie: `stand-in-user=${user}` });
+export const cookieOf = (user) => ({ cookie: `stand-in-user=${user}` });
 
 /** For `Member.run`: waits for the next open request, answers it, and returns its receipt. */
 export const decide = async (endpoint, verdict, { approvals }) => {

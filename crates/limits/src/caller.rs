@@ -271,6 +271,7 @@ enum Role {
         address: Option<CallerId>,
         claims: Vec<(String, String)>,
         login: Login,
+        is_guest: bool,
     },
 }
 
@@ -323,6 +324,7 @@ impl Caller {
             address,
             claims,
             login: Login::NotOffered,
+            is_guest: false,
         };
         Self {
             role,
@@ -352,6 +354,22 @@ impl Caller {
             *own = login;
         }
         self
+    }
+
+    /// Makes this client a [guest](Self::is_guest).
+    #[must_use]
+    pub fn into_guest(mut self) -> Self {
+        if let Role::Client { is_guest, .. } = &mut self.role {
+            *is_guest = true;
+        }
+        self
+    }
+
+    /// Whether the client has shown no login or credential, where others may have one. Guests are free to create, so all
+    /// of them share a part of each [`Pool`](crate::Pool).
+    #[must_use]
+    pub const fn is_guest(&self) -> bool {
+        matches!(self.role, Role::Client { is_guest: true, .. })
     }
 
     /// Who the caller is to the app. The operator is never a user.

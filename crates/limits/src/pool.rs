@@ -2,9 +2,11 @@
 //! server. It never waits. Its permits are [`Lease`]s, which expire unless they are renewed.
 //!
 //! One caller gets at most a third of a [`Pool`]. A reserve on top serves callers that use very little, so small calls
-//! still work while a few callers hold everything else.
+//! still work while a few callers hold everything else. All [guests](crate::Caller::is_guest) together get at most half,
+//! and never the reserve.
 
 mod eviction;
+mod transfer;
 
 use std::{
     cell::RefCell,
@@ -14,6 +16,7 @@ use std::{
 
 use crate::CallerId;
 pub use eviction::{Evictable, Eviction};
+pub use transfer::Transfer;
 
 /// The reserve is this part of the capacity.
 const RESERVE_PART: u64 = 8;
@@ -31,15 +34,24 @@ pub struct Pool(Rc<RefCell<State>>);
 struct State {
     capacity: u64,
     used: u64,
-    by_caller: BTreeMap<CallerId, u64>,
+    /// The part of `used` that guests hold.
+    used_by_guests: u64,
+    by_caller: BTreeMap<Holder, u64>,
     entries: BTreeMap<u64, Entry>,
     last_id: u64,
     checked_ns: u64,
 }
 
+/// A guest shares no quota with a caller that has a credential, even if both are known only by the same address.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Holder {
+    id: CallerId,
+    is_guest: bool,
+}
+
 #[derive(Debug)]
 struct Entry {
-    caller: CallerId,
+    caller: Holder,
     units: u64,
     is_renewed: bool,
     output: Option<Weak<dyn Evictable>>,
@@ -61,11 +73,21 @@ impl Pool {
     /// Starts an empty lease. Without a caller, the lease has no limit and is not counted.
     #[must_use]
     pub fn lease(&self, caller: Option<&CallerId>, now_ns: u64) -> Lease {
+        self.start_lease(caller, false, now_ns)
+    }
+
+    /// As [`Pool::lease`], within the half that all guests share.
+    #[must_use]
+    pub fn guest_lease(&self, caller: Option<&CallerId>, now_ns: u64) -> Lease {
+        self.start_lease(caller, true, now_ns)
+    }
+
+    fn start_lease(&self, caller: Option<&CallerId>, is_guest: bool, now_ns: u64) -> Lease {
         let mut state = self.0.borrow_mut();
         state.end_abandoned(now_ns);
         state.last_id += 1;
         Lease {
-            holder: caller.map(|caller| (self.clone(), caller.clone())),
+            holder: caller.cloned().map(|id| (self.clone(), Holder { id, is_guest })),
             id: state.last_id,
             units: 0,
             output: None,
@@ -80,14 +102,25 @@ impl Pool {
 }
 
 impl State {
-    /// The room of `caller` after it has returned `own_units`, and others have returned `other_units`.
-    fn room_after(&self, caller: &CallerId, own_units: u64, other_units: u64) -> u64 {
-        let held = self.by_caller.get(caller).copied().unwrap_or(0) - own_units;
+    /// The room of `caller` after it has returned `own_units`, and others have returned `other_units`. For a guest, those
+    /// others must be guests.
+    fn room_after(&self, caller: &Holder, own_units: u64, other_units: u64) -> u64 {
+        let held = self.held_by(caller) - own_units;
         let used = self.used - own_units - other_units;
-        let within = |own: u64, all: u64| own.saturating_sub(held).min(all.saturating_sub(used));
+        let free = |all: u64| match caller.is_guest {
+            false => all.saturating_sub(used),
+            true => (all / 2)
+                .saturating_sub(self.used_by_guests - own_units - other_units)
+                .min(self.capacity.saturating_sub(used)),
+        };
+        let within = |own: u64, all: u64| own.saturating_sub(held).min(free(all));
         let with_reserve = self.capacity.saturating_add(self.capacity / RESERVE_PART);
         within(self.capacity / Pool::QUOTAS, self.capacity)
             .max(within(self.capacity / SMALL_PART, with_reserve))
+    }
+
+    fn held_by(&self, caller: &Holder) -> u64 {
+        self.by_caller.get(caller).copied().unwrap_or(0)
     }
 
     fn end(&mut self, id: u64) {
@@ -95,6 +128,9 @@ impl State {
             return;
         };
         self.used -= entry.units;
+        if entry.caller.is_guest {
+            self.used_by_guests -= entry.units;
+        }
         match self.by_caller.get_mut(&entry.caller) {
             Some(held) if *held > entry.units => *held -= entry.units,
             _ => drop(self.by_caller.remove(&entry.caller)),
@@ -119,7 +155,7 @@ impl State {
 /// Units that one caller has acquired. Dropping the lease returns them. Resize it at least every two minutes to keep it.
 #[derive(Debug, Default)]
 pub struct Lease {
-    holder: Option<(Pool, CallerId)>,
+    holder: Option<(Pool, Holder)>,
     id: u64,
     units: u64,
     output: Option<Weak<dyn Evictable>>,
@@ -160,6 +196,9 @@ impl Lease {
         state.end(self.id);
         if units > 0 {
             state.used += units;
+            if caller.is_guest {
+                state.used_by_guests += units;
+            }
             *state.by_caller.entry(caller.clone()).or_default() += units;
             state.entries.insert(
                 self.id,
@@ -209,6 +248,25 @@ mod tests {
             .filter_map(|n| acquire(&pool, &n.to_string(), 30))
             .collect();
         assert_eq!(small.len(), 16);
+    }
+
+    #[test]
+    fn any_number_of_guests_leaves_a_whole_quota_and_the_reserve_to_the_others() {
+        let pool = Pool::new(3_840);
+        let fill = || {
+            let guests = (0..200).map(|n| {
+                let mut lease = pool.guest_lease(Some(&CallerId::api_key(&n.to_string())), 0);
+                lease.resize(lease.room());
+                lease
+            });
+            guests.collect::<Vec<_>>()
+        };
+        let guests = fill();
+        assert_eq!(pool.used(), (3_840 + 480) / 2);
+        assert!(acquire(&pool, "0", 1_280).is_some());
+        drop(guests);
+        let _large = ["a", "b", "c"].map(|name| acquire(&pool, name, 1_280).expect("a quota"));
+        assert!(fill().iter().all(|guest| guest.units() == 0));
     }
 
     #[test]

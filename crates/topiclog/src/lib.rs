@@ -66,6 +66,7 @@ pub use isolate::Isolate;
 pub use sequencer::Sequencer;
 pub use session::{Requests, ShardLinks, StreamSession};
 pub use shard::Shard;
+pub use status::busy;
 
 /// The version of this build, as published.
 pub const SERVER_VERSION: &str = env!("CARGO_PKG_VERSION");

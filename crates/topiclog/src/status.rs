@@ -26,7 +26,8 @@ pub(crate) fn from_sql_error(error: SqlError) -> Status {
 }
 
 /// The refusal for a caller that has too much under way. Calls end soon, so the delay is short.
-pub(crate) fn busy(category: &str) -> Status {
+#[must_use]
+pub fn busy(category: &str) -> Status {
     const DELAY_MS: u64 = 1_000;
     conclave_limits::rate_limited(category, DELAY_MS)
 }

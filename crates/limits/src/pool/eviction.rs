@@ -1,15 +1,18 @@
-//! Evicts the output of clients that have stopped reading, to make room for a call (docs/decisions/0047-who-pays.md).
+//! Evicts stalled readers and unfinished transfers, to make room for a call (docs/decisions/0047-who-pays.md).
 //!
 //! Network buffers hide a reader's progress, so for some seconds a slow reader looks like a stalled one. A caller's own
 //! readers get little patience. Those of other callers get much more, unless they fill half of their caller's quota.
+//!
+//! An upload's progress is visible, so a stalled one gets little patience from anybody. But it is cheap to keep a
+//! transfer moving. So if the pool is still short, the caller that holds most loses one (longest queue drop).
 
 use std::{
+    cmp::Reverse,
     collections::BTreeMap,
     rc::{Rc, Weak},
 };
 
-use super::{Lease, Pool, State};
-use crate::CallerId;
+use super::{Holder, Lease, Pool, State};
 
 /// A reader that has taken nothing for this long is *stalled*. It is shorter than the time that a call waits for room.
 const STALLED_NS: u64 = 2_000_000_000;
@@ -25,19 +28,34 @@ pub enum Eviction {
     All,
 }
 
-/// Output that waits for a client to read it.
+/// Output that waits for a client to read it, or a [`Transfer`](super::Transfer).
 ///
 /// Its methods run during another request, so they must do no I/O and wake no task.
 pub trait Evictable {
-    /// Since when the client has taken none of the waiting output. `None` if nothing waits.
+    /// Since when the client has taken none of the waiting output, or has not moved its upload. `None` if nothing waits.
     fn unread_since_ns(&self) -> Option<u64>;
+
+    /// When this transfer began. `None` for a reader.
+    fn transfer_begun_ns(&self) -> Option<u64> {
+        None
+    }
 
     /// Frees the output, and shrinks its lease.
     fn evict(&self, eviction: Eviction);
 }
 
-struct Stalled {
-    since_ns: u64,
+/// Why something may be evicted. The least goes first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Reason {
+    Stalled {
+        since_ns: u64,
+    },
+    /// A transfer of a caller that holds more than the one that needs room would.
+    HoldsMore(Reverse<u64>),
+}
+
+struct Victim {
+    reason: Reason,
     units: u64,
     output: Rc<dyn Evictable>,
 }
@@ -49,9 +67,9 @@ impl Lease {
         self.resize(self.units);
     }
 
-    /// As [`Lease::try_resize`], but first evicts as many stalled readers as it needs: its caller's own before those of
-    /// others, and the longest stalled first. It evicts none if all their memory is not enough, and takes at `most`
-    /// this much from each.
+    /// As [`Lease::try_resize`], but first evicts as many readers and transfers as it needs: its caller's own before
+    /// those of others, and the longest stalled first. It evicts none if all their memory is not enough, and takes at
+    /// `most` this much from each. A guest evicts only guests.
     #[must_use]
     pub fn try_resize_evicting(&mut self, units: u64, spare: u64, most: Eviction, now_ns: u64) -> bool {
         if self.try_resize(units, spare) {
@@ -67,8 +85,8 @@ impl Lease {
                 .into_iter()
                 .filter(|eviction| *eviction <= most)
             {
-                for reader in group {
-                    reader.output.evict(eviction);
+                for victim in group {
+                    victim.output.evict(eviction);
                     if self.try_resize(units, spare) {
                         return true;
                     }
@@ -80,27 +98,47 @@ impl Lease {
 }
 
 impl State {
-    /// The readers that the lease `id` of `caller` may evict: the caller's own, and those of others.
-    fn plan_eviction(&self, caller: &CallerId, id: u64, needed: u64, now_ns: u64) -> [Vec<Stalled>; 2] {
+    /// What the lease `id` of `caller` may evict: the caller's own, and that of others.
+    fn plan_eviction(&self, caller: &Holder, id: u64, needed: u64, now_ns: u64) -> [Vec<Victim>; 2] {
         let has_lasted = |since_ns: u64, duration_ns| now_ns.saturating_sub(since_ns) >= duration_ns;
-        let mut by_caller: BTreeMap<&CallerId, Vec<Stalled>> = BTreeMap::new();
+        let wanted = self.held_by(caller).saturating_add(needed);
+        let (mut own, mut others) = (Vec::new(), Vec::new());
+        let mut readers: BTreeMap<&Holder, Vec<Victim>> = BTreeMap::new();
         for (_, entry) in self.entries.iter().filter(|(other, _)| **other != id) {
-            if let Some(output) = entry.output.as_ref().and_then(Weak::upgrade)
-                && let Some(since_ns) = output.unread_since_ns()
-                && has_lasted(since_ns, STALLED_NS)
-            {
-                by_caller.entry(&entry.caller).or_default().push(Stalled {
-                    since_ns,
-                    units: entry.units,
-                    output,
-                });
-            }
+            let may_evict = entry.caller.is_guest || !caller.is_guest;
+            let Some(output) = entry
+                .output
+                .as_ref()
+                .filter(|_| may_evict)
+                .and_then(Weak::upgrade)
+            else {
+                continue;
+            };
+            let (begun_ns, held) = (output.transfer_begun_ns(), self.held_by(&entry.caller));
+            let reason = match (output.unread_since_ns(), begun_ns) {
+                (Some(since_ns), _) if has_lasted(since_ns, STALLED_NS) => Reason::Stalled { since_ns },
+                (_, Some(begun_ns)) if has_lasted(begun_ns, STALLED_NS) && held > wanted => {
+                    Reason::HoldsMore(Reverse(held))
+                }
+                _ => continue,
+            };
+            let group = match begun_ns {
+                _ if entry.caller == *caller => &mut own,
+                Some(_) => &mut others,
+                None => readers.entry(&entry.caller).or_default(),
+            };
+            group.push(Victim {
+                reason,
+                units: entry.units,
+                output,
+            });
         }
-        let (own, mut others) = (by_caller.remove(caller).unwrap_or_default(), Vec::new());
-        for mut stalled in by_caller.into_values() {
+        for mut stalled in readers.into_values() {
             // A caller that leaves more than half of its quota unread is the cause of the shortage, and gets no patience.
             if units_of(&stalled) <= self.capacity / Pool::QUOTAS / 2 {
-                stalled.retain(|reader| has_lasted(reader.since_ns, STALLED_FOR_OTHERS_NS));
+                stalled.retain(|reader| {
+                    matches!(reader.reason, Reason::Stalled { since_ns } if has_lasted(since_ns, STALLED_FOR_OTHERS_NS))
+                });
             }
             others.append(&mut stalled);
         }
@@ -110,14 +148,14 @@ impl State {
             return Default::default();
         }
         [own, others].map(|mut group| {
-            group.sort_by_key(|reader| reader.since_ns);
+            group.sort_by_key(|victim| victim.reason);
             group
         })
     }
 }
 
-fn units_of(readers: &[Stalled]) -> u64 {
-    readers.iter().map(|reader| reader.units).sum()
+fn units_of(victims: &[Victim]) -> u64 {
+    victims.iter().map(|victim| victim.units).sum()
 }
 
 #[cfg(test)]
@@ -125,6 +163,7 @@ mod tests {
     use std::cell::RefCell;
 
     use super::*;
+    use crate::CallerId;
 
     const SECOND_NS: u64 = 1_000_000_000;
     /// Each caller's quota is 1,000.

@@ -4,12 +4,12 @@
 
 use bytes::Bytes;
 use conclave_grpc_web::{Code, Status};
-use conclave_limits::{Category, Lease, Login, limited_category};
+use conclave_limits::{Category, Lease, Login, Transfer, limited_category};
 use conclave_proto::xmtp::backend::v1::{CreateUploadRequest, CreateUploadResponse, HttpHeader};
 use prost::Message;
 use sha2::{Digest as _, Sha256};
 
-use super::{Backend, CallContext, decode, decode_message, quotas::reader};
+use super::{Backend, CallContext, decode, decode_message, quotas::reader, receiving::Wanted};
 use crate::{
     budgets::payers,
     files::{
@@ -17,12 +17,15 @@ use crate::{
         calls::{self, Begin, Begun, Create, Length, PieceName, Pieces, Put, Range, Ticket},
     },
     platform::{ObjectName, Passed as _, Platform},
+    status::busy,
 };
 
 /// The bytes of one step. A page of a backup holds one piece.
 const STEP_BYTES: u64 = 1 << 20;
 /// The bytes of a step while memory is short. The pool's reserve serves it, so a few callers cannot stop the others.
 const SMALL_STEP_BYTES: u64 = 64 << 10;
+/// The room that a download's large step leaves, so that large steps alone never fill the pool.
+const LARGE_STEP_SPARE_BYTES: u64 = 1 << 20;
 /// What a step of a few bytes counts as, so that the number of transfers has a limit too.
 const COUNTED_BYTES_MIN: u64 = 8 << 10;
 /// The pauses before a call is repeated, in milliseconds. One failed step would waste the whole transfer.
@@ -48,7 +51,7 @@ pub struct Download<P: Platform> {
     length: u64,
     sent: u64,
     /// Counts the bytes of one step.
-    memory: Lease,
+    memory: Transfer<()>,
 }
 
 impl<P: Platform> Download<P> {
@@ -58,16 +61,25 @@ impl<P: Platform> Download<P> {
         self.length
     }
 
+    /// Whether another caller has got the download's memory. The transport must then drop the unsent bytes.
+    #[must_use]
+    pub fn is_evicted(&self) -> bool {
+        self.memory.is_evicted()
+    }
+
     /// Returns the next bytes, or `None` after the last. Call it when the client has taken the earlier ones.
     ///
     /// # Errors
-    /// The file was deleted meanwhile, or the storage fails or stays busy.
+    /// The file was deleted meanwhile, the download was evicted, or the storage fails or stays busy.
     pub async fn read(&mut self) -> Result<Option<P::Passed>, Status> {
         if self.sent >= self.length {
             return Ok(None);
         }
         let (backend, context) = (&self.backend, &self.context);
-        let length = next_step(&mut self.memory, self.length - self.sent);
+        let length = self
+            .memory
+            .with(|lease, ()| next_step(lease, self.length - self.sent));
+        let length = length.ok_or_else(|| busy(calls::BUSY))?;
         let range = Range {
             digest: self.digest.to_bytes(),
             start: self.sent,
@@ -134,8 +146,8 @@ impl<P: Platform> Backend<P> {
         Ok(response.encode_to_vec())
     }
 
-    /// Stores a file, and resolves when it is served (ATCH-007). `read(n)` returns the next `n` bytes of the body, and
-    /// fewer only at its end. Call [`Backend::admit`] first.
+    /// Stores a file, and resolves when it is served (ATCH-007). `read(n)` returns the next 1 to `n` bytes of the
+    /// body, or none at its end. Call [`Backend::admit`] first.
     ///
     /// # Errors
     /// ALREADY_EXISTS if the file is stored. PERMISSION_DENIED for a bad ticket, INVALID_ARGUMENT for a wrong length or
@@ -194,7 +206,10 @@ impl<P: Platform> Backend<P> {
     pub async fn get_file(self, digest: Digest, context: CallContext) -> Result<Download<P>, Status> {
         let length = self.file_length(digest, &context).await?;
         // Memory comes first, so that a caller who is refused for it has paid nothing.
-        let memory = self.acquire_for_transfer(length, &context).await?;
+        let memory = self
+            .acquire_for_transfer(length.min(SMALL_STEP_BYTES), &context)
+            .await?;
+        let memory = Transfer::download(memory, self.platform.now_ns());
         self.meter(&context.caller)
             .spend(Category::Download, length.div_ceil(1_024) as usize)?;
         Ok(Download {
@@ -217,23 +232,37 @@ impl<P: Platform> Backend<P> {
     ) -> Result<(), Status> {
         let wrong_length = || Status::invalid_argument(format!("the body does not have {length} bytes"));
         let (mut hash, mut rest) = (Sha256::new(), length);
-        let mut memory = self.acquire_for_transfer(length, context).await?;
+        let mut memory = self.acquire_for_transfer(0, context).await?;
         while rest > 0 {
-            let bytes = next_step(&mut memory, rest);
-            let data = read(bytes as usize).await?;
-            if data.len() as u64 != bytes {
+            let wanted = Wanted {
+                bytes_min: rest.min(SMALL_STEP_BYTES),
+                bytes_max: rest.min(STEP_BYTES),
+                spare_bytes: 0,
+                category: calls::BUSY,
+            };
+            let data;
+            (data, memory) = self.receive(memory, wanted, &mut read, context).await?;
+            if (data.len() as u64) < wanted.bytes_min {
                 return Err(wrong_length());
             }
             hash.update(&data);
-            rest -= bytes;
+            rest -= data.len() as u64;
             let put = Put {
                 data,
                 holder: reader(context),
             };
             let PieceName { name } = self.ask_files(calls::PUT, &put, context).await?;
             pieces.names.push(name);
+            // It keeps the memory of a small step, so that it does not wait for room again.
+            memory.resize(memory_for(rest.min(SMALL_STEP_BYTES)));
         }
-        if !read(1).await?.is_empty() {
+        let end = Wanted {
+            bytes_min: 1,
+            bytes_max: 1,
+            spare_bytes: 0,
+            category: calls::BUSY,
+        };
+        if !self.receive(memory, end, &mut read, context).await?.0.is_empty() {
             return Err(wrong_length());
         }
         if hash.finalize()[..] != pieces.digest[..] {
@@ -242,12 +271,11 @@ impl<P: Platform> Backend<P> {
         Ok(())
     }
 
-    /// Acquires the memory for a small step. A transfer keeps that much to its end, so it never fails halfway for lack of it.
-    async fn acquire_for_transfer(&self, length: u64, context: &CallContext) -> Result<Lease, Status> {
-        let bytes = memory_for(length.min(SMALL_STEP_BYTES));
-        self.wait_for(self.file_memory(context), bytes, 0, context)
+    /// Acquires the first memory of a transfer, for a step of `step_bytes`.
+    async fn acquire_for_transfer(&self, step_bytes: u64, context: &CallContext) -> Result<Lease, Status> {
+        self.wait_for(self.file_memory(context), memory_for(step_bytes), 0, context)
             .await
-            .ok_or_else(|| crate::status::busy(calls::BUSY))
+            .ok_or_else(|| busy(calls::BUSY))
     }
 
     async fn ask_files<R: Message + Default>(
@@ -289,10 +317,10 @@ fn memory_for(step_bytes: u64) -> u64 {
     2 * step_bytes.max(COUNTED_BYTES_MIN)
 }
 
-/// Returns the length of a transfer's next step, with `rest` bytes to go, and fits its `memory` to it.
+/// Returns the length of a download's next step, with `rest` bytes to go, and fits its `memory` to it.
 fn next_step(memory: &mut Lease, rest: u64) -> u64 {
     let large = rest.min(STEP_BYTES);
-    if memory.try_resize(memory_for(large), 0) {
+    if memory.try_resize(memory_for(large), LARGE_STEP_SPARE_BYTES) {
         return large;
     }
     let small = rest.min(SMALL_STEP_BYTES);

@@ -11,7 +11,7 @@
 //! - `push`: the RPCs for push notifications;
 //! - `operator`: the operator's commands; `reshard`: the one that adds shards;
 //! - [`health`]: the health protocol;
-//! - `quotas`: limits each caller's use of memory and chain nodes;
+//! - `quotas`: limits each caller's use of memory and chain nodes; `receiving` counts a body as it arrives;
 //! - [`streams`]: opens streams;
 //! - `rerouting`: runs an RPC again if it assumed the wrong shard count;
 //! - [`routes`]: maps paths to RPCs.
@@ -29,6 +29,7 @@ mod publish_cost;
 mod push;
 mod query;
 pub(crate) mod quotas;
+mod receiving;
 mod registry;
 mod rerouting;
 mod reshard;

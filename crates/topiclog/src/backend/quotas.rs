@@ -1,16 +1,16 @@
 //! Gives each caller a quota of an isolate's memory and of its connections to chain nodes (docs/limits.md).
 //!
 //! Each resource is a [`Pool`], and a call acquires a lease before it allocates. If its caller has no room, the call
-//! retries with exponential backoff for a few seconds. It then evicts stalled readers, or is refused.
+//! retries with exponential backoff for a few seconds. It then evicts stalled readers and slow transfers, or is refused.
 
 use std::cell::RefCell;
 
 use bytes::Bytes;
 use conclave_envelope::request::{AdmittedPublish, publish::overhead_bytes};
 use conclave_grpc_web::{Code, Status};
-use conclave_limits::{BucketTable, CallerId, CallerKind, Eviction, Lease, Pool, rate_limited};
+use conclave_limits::{BucketTable, CallerId, Eviction, Lease, Pool, rate_limited};
 
-use super::{Backend, CallContext};
+use super::{Backend, CallContext, receiving::memory_for};
 use crate::{
     budgets::payers,
     evm::client::CONCURRENT_REQUESTS,
@@ -33,9 +33,11 @@ const EVICT_ALL_AFTER_MS: u32 = 4_000;
 const BACKOFF_MS_MAX: u32 = 200;
 
 /// The memory of a call apart from its messages, in bytes.
-const CALL_BYTES: u64 = 4 << 10;
-/// The memory for requests whose caller is not admitted yet, in bytes. It is separate, because anybody can fill it.
+pub(super) const CALL_BYTES: u64 = 4 << 10;
+/// The memory for slow requests whose caller is not admitted, in bytes. It is separate, because anybody can fill it.
 const UNADMITTED_BYTES_MAX: u64 = 8 << 20;
+/// The health Watch streams of one isolate. Each takes about 16 KiB, and anybody can open one.
+const WATCHES_MAX: u64 = 256;
 /// The memory for uploads and downloads of files, in bytes. It is separate, so that slow transfers delay no post.
 const FILE_BYTES_MAX: u64 = 16 << 20;
 /// The room that calls on WebSockets leave for other calls, in bytes. A request of the default maximum fits into it.
@@ -57,6 +59,7 @@ const WIDE_PUBLISHERS_MAX: usize = 1_024;
 pub(crate) struct Quotas {
     memory: Pool,
     unadmitted: Pool,
+    watches: Pool,
     files: Pool,
     history_reads: Pool,
     chain_requests: Pool,
@@ -66,13 +69,21 @@ pub(crate) struct Quotas {
 
 /// The caller whose quota a call uses.
 fn holder(context: &CallContext) -> Option<CallerId> {
-    let (account, address) = (context.caller.account(), context.caller.address());
-    // All users of an app may share one API key, and one of them must not take the others' memory.
-    let is_shared = account.is_some_and(|account| account.kind() == CallerKind::ApiKey);
-    address
-        .filter(|_| is_shared)
-        .or(account)
-        .map(CallerId::whole_site)
+    context.caller.account().map(CallerId::whole_site)
+}
+
+/// One attempt to grow `lease`, with or without an `eviction`.
+pub(super) fn try_grow(
+    lease: &mut Lease,
+    units: u64,
+    spare: u64,
+    eviction: Option<Eviction>,
+    now_ns: u64,
+) -> bool {
+    match eviction {
+        Some(most) => lease.try_resize_evicting(units, spare, most, now_ns),
+        None => lease.try_resize(units, spare),
+    }
 }
 
 /// The caller that an object charges for loading archived bodies or moving files, as text. Empty for nobody.
@@ -91,7 +102,7 @@ impl<P: Platform> Backend<P> {
 
     /// Starts an empty lease on the memory for files, in bytes.
     pub(super) fn file_memory(&self, context: &CallContext) -> Lease {
-        self.lease(&self.quotas().files, context)
+        self.public_lease(&self.quotas().files, context)
     }
 
     pub(super) fn stream_memory(&self, context: &CallContext) -> Memory {
@@ -102,22 +113,46 @@ impl<P: Platform> Backend<P> {
         )
     }
 
-    /// Acquires the memory for a request body of `bytes`. Call it before reading the body.
+    /// Acquires the memory for a request whose `bytes` are all here. [`Backend::receive_request`] is for all others.
     ///
     /// # Errors
     /// RESOURCE_EXHAUSTED if the caller gets no room within five seconds.
     pub async fn acquire_for_request(&self, bytes: u64, context: &CallContext) -> Result<Lease, Status> {
-        // A request is copied on its way to a shard. The spare room lets the calls that have arrived finish.
-        self.wait_for(self.memory(context), CALL_BYTES + 2 * bytes, bytes / 2, context)
+        self.grow_for_request(self.memory(context), bytes, context).await
+    }
+
+    pub(super) async fn grow_for_request(
+        &self,
+        lease: Lease,
+        bytes: u64,
+        context: &CallContext,
+    ) -> Result<Lease, Status> {
+        // The spare room lets the calls that have arrived finish.
+        self.wait_for(lease, CALL_BYTES + memory_for(bytes), bytes / 2, context)
             .await
             .ok_or_else(|| status::busy("memory"))
     }
 
-    /// Acquires `bytes` for a caller that is not admitted yet. Never waits.
-    #[must_use]
-    pub fn acquire_before_admission(&self, bytes: u64, context: &CallContext) -> Option<Lease> {
-        let mut lease = self.lease(&self.quotas().unadmitted, context);
-        lease.try_resize(bytes, 0).then_some(lease)
+    /// Acquires `bytes` for a caller that is not admitted. Never waits.
+    pub(super) fn acquire_before_admission(
+        &self,
+        bytes: u64,
+        context: &CallContext,
+    ) -> Result<Lease, Status> {
+        let mut lease = self.public_lease(&self.quotas().unadmitted, context);
+        lease
+            .try_resize(bytes, 0)
+            .then_some(lease)
+            .ok_or_else(|| status::busy("memory"))
+    }
+
+    /// Acquires the slot of a health Watch. Never waits.
+    pub(super) fn acquire_watch(&self, context: &CallContext) -> Result<Lease, Status> {
+        let mut lease = self.public_lease(&self.quotas().watches, context);
+        lease
+            .try_resize(1, 0)
+            .then_some(lease)
+            .ok_or_else(|| status::busy("watches"))
     }
 
     /// Acquires `bytes` for a call on an admitted WebSocket, if there is plenty of room. Never waits.
@@ -213,8 +248,7 @@ impl<P: Platform> Backend<P> {
         Ok(())
     }
 
-    /// Grows `lease` as soon as there is room. It uses timers, because one request must not wake another: the runtime
-    /// would run the woken code in the wrong request's context.
+    /// Grows `lease` as soon as there is room.
     pub(super) async fn wait_for(
         &self,
         mut lease: Lease,
@@ -222,9 +256,18 @@ impl<P: Platform> Backend<P> {
         spare: u64,
         context: &CallContext,
     ) -> Option<Lease> {
-        if lease.try_resize(units, spare) {
-            return Some(lease);
-        }
+        let mut attempt = |eviction| try_grow(&mut lease, units, spare, eviction, self.platform.now_ns());
+        let has_grown = attempt(None) || self.retry(attempt, context).await;
+        has_grown.then_some(lease)
+    }
+
+    /// Repeats an `attempt` to get room until it succeeds or the time is over. It uses timers, because one request must not
+    /// wake another: the runtime would run the woken code in the wrong request's context.
+    pub(super) async fn retry(
+        &self,
+        mut attempt: impl FnMut(Option<Eviction>) -> bool,
+        context: &CallContext,
+    ) -> bool {
         let mut slot = self.lease(&self.quotas().waiting_calls, context);
         let mut waited_ms = 0;
         while waited_ms < WAIT_MS_MAX && slot.try_resize(1, 0) {
@@ -236,18 +279,23 @@ impl<P: Platform> Backend<P> {
             } else {
                 Eviction::All
             };
-            let fits = match waited_ms % EVICTION_INTERVAL_MS < pause_ms {
-                true => lease.try_resize_evicting(units, spare, most, self.platform.now_ns()),
-                false => lease.try_resize(units, spare),
-            };
-            if fits {
-                return Some(lease);
+            if attempt((waited_ms % EVICTION_INTERVAL_MS < pause_ms).then_some(most)) {
+                return true;
             }
         }
-        None
+        false
     }
 
+    /// Starts a lease on a pool that callers with a login need. Guests get only their share of it.
     fn lease(&self, pool: &Pool, context: &CallContext) -> Lease {
+        match context.caller.is_guest() {
+            true => pool.guest_lease(holder(context).as_ref(), self.platform.now_ns()),
+            false => self.public_lease(pool, context),
+        }
+    }
+
+    /// Starts a lease on a pool for requests that carry no credential, in which all callers are alike.
+    fn public_lease(&self, pool: &Pool, context: &CallContext) -> Lease {
         pool.lease(holder(context).as_ref(), self.platform.now_ns())
     }
 
@@ -257,6 +305,7 @@ impl<P: Platform> Backend<P> {
             memory: configuration.budgets.memory(&configuration.limits),
             chain_requests: Pool::new(configuration.limit_scale.count(CHAIN_REQUESTS_MAX)),
             unadmitted: Pool::new(UNADMITTED_BYTES_MAX),
+            watches: Pool::new(configuration.limit_scale.count(WATCHES_MAX)),
             files: Pool::new(FILE_BYTES_MAX),
             history_reads: Pool::new(READ_POOL_UNITS),
             waiting_calls: Pool::new(WAITING_CALLS_MAX),

@@ -5,7 +5,6 @@ use std::rc::Rc;
 use bytes::Bytes;
 use conclave_envelope::request::StaticPlan;
 use conclave_grpc_web::Status;
-use conclave_limits::Eviction;
 use conclave_proto::grpc::health::v1::{
     HealthCheckRequest, HealthCheckResponse, health_check_response::ServingStatus,
 };
@@ -21,8 +20,6 @@ use crate::{
 
 /// Time between the health checks of a Watch, in milliseconds.
 const WATCH_INTERVAL_MS: u32 = 30_000;
-/// The memory that a Watch counts, in bytes.
-const WATCH_BYTES: u64 = 16 << 10;
 
 impl<P: Platform> Backend<P> {
     pub(super) async fn subscribe_static(
@@ -75,16 +72,13 @@ impl<P: Platform> Backend<P> {
     ) -> Result<StreamSession<P>, Status> {
         let HealthCheckRequest { service } = decode(message)?;
         let router_instance = self.router_instance.borrow().clone();
-        let mut memory = self.memory(context);
-        if !memory.try_resize_evicting(WATCH_BYTES, 0, Eviction::All, self.platform.now_ns()) {
-            return Err(crate::status::busy("memory"));
-        }
+        let mut slot = self.acquire_watch(context)?;
         let platform = self.platform.clone();
         // Yields nothing. It keeps the lease for as long as the stream lives.
         let renewals = stream::once(async move {
             loop {
                 platform.delay(WATCH_INTERVAL_MS).await;
-                memory.resize(WATCH_BYTES);
+                slot.resize(1);
             }
         });
         if !health::is_known(&service) {

@@ -311,7 +311,6 @@ impl Session {
         self.read = None;
         self.outbox = Outbox::default();
         self.connects.clear();
-        self.memory.receiving_bytes = 0;
         self.memory.end_read();
         self.count_memory();
     }

@@ -49,8 +49,6 @@ pub(crate) struct Memory {
     unsent: Unsent,
     /// Since when output has waited without the transport taking any.
     unread_since_ns: Option<u64>,
-    /// The part of a request frame that the transport has received.
-    pub(super) receiving_bytes: usize,
 }
 
 impl Memory {
@@ -182,7 +180,7 @@ impl Session {
     }
 
     fn memory_bytes(&self) -> u64 {
-        let requests = self.memory.receiving_bytes + self.updates.waiting_bytes;
+        let requests = self.updates.waiting_bytes;
         let responses = self.memory.sending_bytes + self.output.bytes();
         (SESSION_BYTES + self.registrations.memory_bytes() + requests + responses)
             .next_multiple_of(BLOCK_BYTES) as u64

@@ -334,47 +334,47 @@ fn a_download_that_is_given_up_costs_only_the_bytes_that_were_read() {
 }
 
 #[test]
-fn strangers_whose_uploads_never_end_hold_little_memory_and_stop_nobody() {
+fn strangers_whose_transfers_never_end_stop_nobody() {
     let world = world_with_files(true, |files| files.budget_mib = 10_000);
-    let (isolate, file) = (Rc::<Isolate>::default(), File::new(1, MIB + 1));
-    let backend = || {
-        let isolate = Rc::clone(&isolate);
-        Rc::new(Backend::in_isolate(
-            world.worker(),
-            world.configuration(),
-            isolate,
-        ))
-    };
-    let earlier = File::new(2, 2 * MIB);
+    let (earlier, file) = (File::new(2, 2 * MIB), File::new(1, MIB + 1));
     world.upload("a", &earlier).expect("stored");
-    let downloader = Backend::in_isolate(world.worker(), world.configuration(), Rc::clone(&isolate));
-    let mut running = world
-        .run(downloader.get_file(earlier.digest, by("x")))
-        .expect("begun");
-    let mut uploads = Vec::new();
-    for name in ["x", "y", "z", "w"] {
-        let head = file.head(&world.ticket(name, &file).expect("a ticket"));
-        uploads.extend(
-            (0..30).map(|_| world.start(send(backend(), head.clone(), Bytes::new(), true, by(name)))),
-        );
+    let isolate = Rc::<Isolate>::default();
+    let backend = || Backend::in_isolate(world.worker(), world.configuration(), Rc::clone(&isolate));
+    let start_upload = |name: &str, file: &File, sent: usize| {
+        let head = file.head(&world.ticket(name, file).expect("a ticket"));
+        let (body, hangs) = (file.bytes.slice(..sent), sent < file.bytes.len());
+        world.start(send(Rc::new(backend()), head, body, hangs, by(name)))
+    };
+    let strangers = Vec::from_iter((0..40).map(|number| format!("stranger-{number}")));
+
+    let silent = Vec::from_iter(strangers.iter().map(|name| start_upload(name, &file, 0)));
+    let honest = start_upload("honest", &File::new(3, MIB + 1), MIB + 1);
+    world.advance_ms(1_000);
+    assert_eq!(honest.take(), Some(Ok(())));
+    assert_eq!(world.calls(FILES, "put"), 2 + 2, "it went in large steps");
+    assert!(silent.iter().all(|upload| upload.take().is_none()));
+
+    let mut downloads = Vec::new();
+    for name in strangers.iter().flat_map(|name| [name; 4]) {
+        downloads.push(world.start(backend().get_file(earlier.digest, by(name))));
     }
     world.advance_ms(6_000);
-    let refusals = Vec::from_iter(uploads.iter().filter_map(|upload| upload.take()));
-    assert!(refusals.len() >= 120 - 40, "{} were refused", refusals.len());
+    let honest = start_upload("honest", &file, MIB + 1);
+    world.advance_ms(30_000);
+    assert_eq!(honest.take(), Some(Ok(())));
+    let refusals = Vec::from_iter(silent.iter().filter_map(|upload| upload.take()));
+    assert!(!refusals.is_empty());
     assert!(
         refusals
             .into_iter()
             .all(|refused| category_of(refused) == "file_transfers")
     );
-    assert!(backend().memory(&by("x")).room() >= 16 * MIB as u64);
-
-    let step = world.run(async move { (running.read().await, running) });
-    assert!(step.0.is_ok(), "a transfer that has begun goes on");
-    let head = file.head(&world.ticket("honest", &file).expect("a ticket"));
-    let sent = world.run(send(backend(), head, file.bytes.clone(), false, by("honest")));
-    assert_eq!(sent, Ok(()));
-    assert_eq!(world.calls(FILES, "put"), 2 + 17, "it went in small steps");
-    assert!(world.download_in(&isolate, "honest", &file).expect("served") == file.bytes);
+    assert!(backend().memory(&by(&strangers[0])).room() >= 16 * MIB as u64);
+    let served = world.start(backend().get_file(file.digest, by("honest")));
+    world.advance_ms(6_000);
+    assert!(matches!(served.take(), Some(Ok(_))));
+    let mut begun = downloads.iter().filter_map(|download| download.take()?.ok());
+    assert!(begun.any(|download| download.is_evicted()));
 }
 
 // ATCH-004

@@ -24,7 +24,7 @@ fn start_slow_upload(
     let (backend, mut body) = (world.client(), file.bytes.clone());
     let result = world.start(async move {
         let read = async |bytes: usize| {
-            if (1..=MIB).contains(&body.len()) {
+            if body.len() == 1 {
                 let _ = (&mut held).await;
             }
             Ok(body.split_to(bytes.min(body.len())))

@@ -2,6 +2,7 @@
 
 use std::{cell::Cell, rc::Rc};
 
+use bytes::Bytes;
 use conclave_envelope::request::publish::ENVELOPES_MAX;
 use conclave_grpc_web::{Code, Status};
 use conclave_proto::{
@@ -12,7 +13,10 @@ use conclave_proto::{
         subscription_service::Subscribe,
     },
 };
-use conclave_topiclog::{Backend, platform::ObjectName};
+use conclave_topiclog::{
+    Backend,
+    platform::{ObjectName, Platform as _},
+};
 
 use super::{
     budgets::{by, category},
@@ -223,15 +227,79 @@ fn a_caller_with_little_memory_left_still_gets_its_whole_history() {
     );
 }
 
+/// An upload of `name` that declares `length` bytes. It sends `fast` of them at once, and then 16 KiB after each pause.
+/// Returns a function that takes its outcome.
+fn upload(
+    world: &World,
+    backend: &Rc<Backend<Worker>>,
+    name: &str,
+    [length, fast]: [usize; 2],
+    pause_ms: u32,
+) -> impl Fn() -> Option<Result<usize, String>> + use<> {
+    let (backend, context, worker) = (Rc::clone(backend), by(name), world.worker());
+    let started = world.start(async move {
+        let mut sent = 0;
+        let read = async |bytes: usize| {
+            let bytes = if sent < fast {
+                bytes.min(fast - sent)
+            } else {
+                worker.delay(pause_ms).await;
+                bytes
+            };
+            sent += bytes;
+            Ok(Bytes::from(vec![0; bytes]))
+        };
+        let received = backend.receive_request(length as u64, read, &context).await;
+        received
+            .map(|(body, _)| body.len())
+            .map_err(|status| category(&status))
+    });
+    world.settle();
+    move || started.take()
+}
+
 #[test]
-fn incomplete_request_frames_count_as_memory() {
+fn an_upload_holds_only_what_it_has_sent() {
     let world = World::new(1);
     let backend = world.client();
-    let streams = [(); 4].map(|()| open(&world, &backend, "eve"));
-    let kept = streams
-        .each_ref()
-        .map(|stream| stream.requests.keep_incomplete(4 << 20));
-    assert_eq!(kept, [true, true, true, false]);
+    let quota = backend.memory(&by("eve")).room();
+    let _silent = [(); 27].map(|()| upload(&world, &backend, "eve", [4_000_000, 200], 50_000));
+    assert_eq!(quota - backend.memory(&by("eve")).room(), 27 * 4_096);
+    assert_eq!(
+        upload(&world, &backend, "eve", [4_000_000; 2], 0)(),
+        Some(Ok(4_000_000))
+    );
+}
+
+#[test]
+fn uploads_that_do_not_fit_at_once_finish_after_each_other_and_a_slow_one_finishes_too() {
+    let world = World::new(1);
+    let backend = world.client();
+    let slow = upload(&world, &backend, "alice", [500_000, 0], 1_500);
+    let fast = [(); 6].map(|()| upload(&world, &backend, "alice", [3_000_000, 0], 2));
+    world.advance_ms(55_000);
+    assert_eq!(fast.map(|outcome| outcome()), [const { Some(Ok(3_000_000)) }; 6]);
+    assert_eq!(slow(), Some(Ok(500_000)));
+}
+
+#[test]
+fn callers_that_fill_the_memory_with_uploads_lose_one_to_a_smaller_call_whether_they_move_or_not() {
+    for pause_ms in [50_000, 1_000] {
+        let world = World::new(1);
+        let backend = world.client();
+        let mut held = Vec::new();
+        for name in ["eve", "mallory", "trudy"] {
+            held.extend((0..8).map(|_| upload(&world, &backend, name, [1_000_000, 900_000], pause_ms)));
+        }
+        let mut rest = backend.memory(&by("others"));
+        rest.resize(rest.room());
+        let honest = upload(&world, &backend, "alice", [500_000; 2], 0);
+        assert_eq!(honest(), None);
+        world.advance_ms(3_100);
+        assert_eq!(honest(), Some(Ok(500_000)));
+        let ended = Vec::from_iter(held.iter().filter_map(|outcome| outcome()));
+        assert_eq!(ended, [Err("memory".to_owned())]);
+    }
 }
 
 // API-254

@@ -30,17 +30,10 @@ impl<P: Platform> Requests<P> {
         });
     }
 
-    /// Counts the `bytes` of an incomplete frame as the stream's memory. Returns `false` if the stream has ended, and the
-    /// transport must drop them.
+    /// Whether the stream has ended. The transport must then drop an incomplete frame.
     #[must_use]
-    pub fn keep_incomplete(&self, bytes: usize) -> bool {
-        self.act(|shared| {
-            shared.session.memory.receiving_bytes = bytes;
-            Ok(())
-        });
-        self.shared
-            .upgrade()
-            .is_some_and(|shared| !shared.borrow().is_over)
+    pub fn is_over(&self) -> bool {
+        self.shared.upgrade().is_none_or(|shared| shared.borrow().is_over)
     }
 
     /// Marks the end of the requests. The stream ends successfully once earlier requests are handled (API-259).

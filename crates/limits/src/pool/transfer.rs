@@ -1,0 +1,187 @@
+//! Memory that is held for as long as a client takes to send or to fetch something. The client chooses that time, so
+//! every such lease can be evicted. `eviction` has the rules.
+
+use std::{
+    cell::{Cell, RefCell},
+    rc::Rc,
+};
+
+use super::{Evictable, Eviction, Lease};
+
+/// An upload has moved when this many more bytes have arrived. Single bytes must not keep a large upload alive.
+const PROGRESS_BYTES: u64 = 8 << 10;
+
+/// An unfinished upload or download: a lease, and the buffer `B` that it counts. Eviction drops both at once. It wakes
+/// nobody, so the owner must ask [`Transfer::is_evicted`] from time to time.
+#[derive(Debug)]
+pub struct Transfer<B>(Rc<Shared<B>>);
+
+#[derive(Debug)]
+struct Shared<B> {
+    /// `None` after an eviction.
+    held: RefCell<Option<(Lease, B)>>,
+    begun_ns: u64,
+    phase: Cell<Phase>,
+    /// A milder eviction leaves this transfer alone.
+    evicted_by: Eviction,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Phase {
+    /// No byte is expected from the client, so it cannot stall.
+    Paused,
+    /// The upload last moved at `moved_ns`, and `bytes` have arrived since.
+    Receiving { moved_ns: u64, bytes: u64 },
+}
+
+impl<B: 'static> Transfer<B> {
+    /// Starts an upload into `buffer`. It is paused until the first [`Transfer::received`].
+    #[must_use]
+    pub fn upload(lease: Lease, buffer: B, now_ns: u64) -> Self {
+        Self::new(lease, buffer, Eviction::Queue, now_ns)
+    }
+
+    fn new(mut lease: Lease, buffer: B, evicted_by: Eviction, now_ns: u64) -> Self {
+        Self(Rc::<Shared<B>>::new_cyclic(|shared| {
+            lease.set_evictable(shared.clone());
+            Shared {
+                held: RefCell::new(Some((lease, buffer))),
+                begun_ns: now_ns,
+                phase: Cell::new(Phase::Paused),
+                evicted_by,
+            }
+        }))
+    }
+
+    /// Calls `change` with the lease and the buffer. Returns `None` after an eviction. `change` must grow no other lease.
+    pub fn with<T>(&self, change: impl FnOnce(&mut Lease, &mut B) -> T) -> Option<T> {
+        let mut held = self.0.held.borrow_mut();
+        held.as_mut().map(|(lease, buffer)| change(lease, buffer))
+    }
+
+    /// Records that `bytes` have arrived, and that the client must send more.
+    pub fn received(&self, bytes: u64, now_ns: u64) {
+        self.0.phase.set(match self.0.phase.get() {
+            Phase::Receiving {
+                moved_ns,
+                bytes: earlier,
+            } if earlier + bytes < PROGRESS_BYTES => Phase::Receiving {
+                moved_ns,
+                bytes: earlier + bytes,
+            },
+            Phase::Receiving { .. } | Phase::Paused => Phase::Receiving {
+                moved_ns: now_ns,
+                bytes: 0,
+            },
+        });
+    }
+
+    /// Records that the server expects no byte for now, for example because it waits for room.
+    pub fn pause(&self) {
+        self.0.phase.set(Phase::Paused);
+    }
+
+    /// Whether the transfer has lost its memory.
+    #[must_use]
+    pub fn is_evicted(&self) -> bool {
+        self.0.held.borrow().is_none()
+    }
+
+    /// Takes out the lease, which nobody can evict from now on, and the buffer. Returns `None` after an eviction.
+    pub fn finish(&self) -> Option<(Lease, B)> {
+        let (mut lease, buffer) = self.0.held.take()?;
+        lease.output = None;
+        lease.resize(lease.units);
+        Some((lease, buffer))
+    }
+}
+
+impl Transfer<()> {
+    /// Starts a download. It cannot resume, and network buffers hide its progress. So it never counts as stalled, and
+    /// gives way only to [`Eviction::All`].
+    #[must_use]
+    pub fn download(lease: Lease, now_ns: u64) -> Self {
+        Self::new(lease, (), Eviction::All, now_ns)
+    }
+}
+
+impl<B> Evictable for Shared<B> {
+    fn unread_since_ns(&self) -> Option<u64> {
+        match self.phase.get() {
+            Phase::Paused => None,
+            Phase::Receiving { moved_ns, .. } => Some(moved_ns),
+        }
+    }
+
+    fn transfer_begun_ns(&self) -> Option<u64> {
+        Some(self.begun_ns)
+    }
+
+    fn evict(&self, eviction: Eviction) {
+        if eviction >= self.evicted_by {
+            self.held.take();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{CallerId, Pool};
+
+    const SECOND_NS: u64 = 1_000_000_000;
+
+    fn lease(pool: &Pool, name: &str, units: u64) -> Lease {
+        let mut lease = pool.lease(Some(&CallerId::api_key(name)), 0);
+        lease.resize(units);
+        lease
+    }
+
+    fn upload(pool: &Pool, name: &str, units: u64) -> Transfer<()> {
+        let transfer = Transfer::upload(lease(pool, name, units), (), 0);
+        transfer.received(0, 0);
+        transfer
+    }
+
+    fn is_served(mut lease: Lease, units: u64, most: Eviction, now_s: u64) -> bool {
+        lease.try_resize_evicting(units, 0, most, now_s * SECOND_NS)
+    }
+
+    #[test]
+    fn in_a_full_pool_an_upload_that_only_trickles_goes_and_one_that_moves_stays() {
+        let pool = Pool::new(3_000);
+        let _busy = [("b", 1_000), ("c", 1_000), ("d", 600)].map(|(name, units)| lease(&pool, name, units));
+        let [moving, trickling] = ["moving", "trickling"].map(|name| upload(&pool, name, 200));
+        moving.received(PROGRESS_BYTES, SECOND_NS);
+        trickling.received(PROGRESS_BYTES - 1, SECOND_NS);
+        assert!(!is_served(lease(&pool, "a", 0), 200, Eviction::All, 1));
+        assert!(is_served(lease(&pool, "a", 0), 200, Eviction::Queue, 2));
+        assert_eq!([moving.is_evicted(), trickling.is_evicted()], [false, true]);
+    }
+
+    #[test]
+    fn in_a_full_pool_the_caller_that_holds_most_loses_a_transfer_even_if_it_moves() {
+        let pool = Pool::new(3_000);
+        let uploads = [("b", 900), ("c", 1_000), ("d", 900), ("e", 200)].map(|(name, units)| {
+            let transfer = upload(&pool, name, units);
+            transfer.received(PROGRESS_BYTES, 9 * SECOND_NS);
+            transfer
+        });
+        assert!(!is_served(lease(&pool, "a", 0), 1_000, Eviction::All, 9));
+        assert!(is_served(lease(&pool, "a", 0), 500, Eviction::Queue, 9));
+        assert_eq!(
+            uploads.each_ref().map(Transfer::is_evicted),
+            [false, true, false, false]
+        );
+    }
+
+    #[test]
+    fn a_download_gives_way_only_in_the_end_and_never_to_a_guest() {
+        let pool = Pool::new(3_000);
+        let _downloads = ["b", "c", "d"].map(|name| Transfer::download(lease(&pool, name, 1_000), 0));
+        let guest = pool.guest_lease(Some(&CallerId::api_key("a")), 0);
+        assert!(!is_served(guest, 500, Eviction::All, 9));
+        assert!(!is_served(lease(&pool, "a", 0), 500, Eviction::Queue, 9));
+        assert!(is_served(lease(&pool, "a", 0), 500, Eviction::All, 9));
+    }
+}
