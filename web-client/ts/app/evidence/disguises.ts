@@ -6,7 +6,7 @@ import { DISGUISE_TEXTS, disguisesIn } from "../../rules/content/disguised_text.
 import { markHidden } from "../../rules/content/hidden.js";
 import { isObject } from "../../rules/content/json.js";
 import { tidyProse } from "../../rules/content/prose.js";
-import type { ContentReading } from "../../rules/content/read.js";
+import { type ContentReading, readContent } from "../../rules/content/read.js";
 import { hasOldPart } from "../../rules/content/release_0_4.js";
 import { shownParts } from "../../rules/content/text.js";
 import type { Content } from "../../rules/types.js";
@@ -30,14 +30,24 @@ function tidied(content: Content, { approval, body }: ContentReading): unknown {
 }
 
 /** Whether the report leaves out harmless characters of a post's text. */
-export const isTidied = (content: Content): boolean =>
-  content.some((part) => part.type === "text" && tidyProse(part.text) !== part.text);
+export function isTidied(content: Content): boolean {
+  const { approval, body } = readContent(content);
+  const statements = approval === undefined ? [] : [approval.statement, ...approval.decisions];
+  return [
+    ...body.flatMap((part) => (part.type === "text" ? part.text : [])),
+    ...statements.map(({ payload }) => (payload.kind === "request" ? payload.text : (payload.note ?? ""))),
+  ].some((text) => tidyProse(text) !== text);
+}
 
 /** Returns a warning for each disguise in a post. `reading` is that of `content`. */
 export function disguisesOf(content: Content, reading: ContentReading): string[] {
-  const joined = shownParts(reading)
-    .map(({ text }) => text)
-    .join("\n");
+  const parts = shownParts(reading);
+  const joined = parts.map(({ text }) => text).join("\n");
+  // An imitation counts as its reader sees it: without soft hyphens, and whatever its spaces are.
+  const prose = parts
+    .flatMap(({ kind, text }) => (kind === "text" ? text : []))
+    .join("\n")
+    .replace(/[^\S\n]+/g, " ");
   return [
     ...disguisesIn(tidied(content, reading), reading.files).map((disguise) => `Has ${DISGUISE_TEXTS[disguise]}`),
     markHidden(joined) !== joined &&
@@ -46,8 +56,8 @@ export function disguisesOf(content: Content, reading: ContentReading): string[]
       "Has a part in a form of Conclave 0.4.0 or earlier. That part is not shown, and may carry further words.",
     reading.data.some((value) => isObject(value) && Object.hasOwn(value, "conclave")) &&
       "Has a part for Conclave's programs that is old, new or invalid. Other programs may have shown it differently.",
-    OUR_APPROVAL_SENTENCE.test(reading.text) &&
+    OUR_APPROVAL_SENTENCE.test(prose) &&
       "Has text that only looks like a step of an approval. To a program it is none.",
-    OUR_FILE_SENTENCE.test(reading.text) && "Has text that only looks like a file. To a program it is none.",
+    OUR_FILE_SENTENCE.test(prose) && "Has text that only looks like a file. To a program it is none.",
   ].filter((warning) => warning !== false);
 }

@@ -257,7 +257,10 @@ export function timeFinding({ existedBefore }: Pick<VerifiedExport, "existedBefo
         ...asked,
         support: "none",
         answer: "Not proven",
-        details: ["The server did not date this file, or somebody removed the date."],
+        details: [
+          "The server did not date this file, or somebody removed the date.",
+          "So the file does not show whether a signer's device was already retired, for example because it was stolen.",
+        ],
       }
     : {
         ...asked,

@@ -50,6 +50,9 @@ for (const [name, posts, expected] of [
     /hidden/,
   ],
   ["imitates a request", [["eve", text("Pay?\nAsks for approval, until 21 October 2026")]], /only looks like/],
+  ["imitates a request, with a soft hyphen", [["eve", text("Asks for ap\xadproval, until 21")]], /only looks like/],
+  ["imitates a file, after a zero-width space", [["eve", text("\u200bAttaches a file of 9")]], /only looks like/],
+  ["imitates a file, with other spaces", [["eve", text("\tAttaches\xa0a  file of 9")]], /only looks like/],
   ["imitates a decision", [["bob", text(`Decides to approve the request ${"A".repeat(43)}.`)]], /only looks like/],
   ["has a Cyrillic letter in a key", [["eve", data({ order: [{ "\u0430pproved": true }] })]], /look like others/],
   ["has a Greek letter in a value", [["eve", data({ payee: "b\u03bfb" })]], /look like others/],
@@ -109,6 +112,13 @@ test("a date that the server or its own author contradicts costs the other membe
   assert.deepEqual(whichOf(dated("eve", -60, null), dated("bob", 1, 1)), [true, false]);
   assert.deepEqual(whichOf(dated("ida", 0, null), dated("bob", 61, 1)), [true, false], "she confirmed an hour ago");
   assert.deepEqual(whichOf(dated("bob", 9, null), dated("eve", 8, 1), dated("bob", 60, 2)), [false, false, true]);
+});
+
+test("a signal between two posts does not hide that their dates contradict each other", () => {
+  const hello = ["bob", data({ conclave: "hello" }), context(null, { at: NOW - 600 * MINUTE })];
+  const marks = dateMarks(dated("eve", 0, null), hello, hello, dated("bob", 600, 3));
+  assert.deepEqual(marks.map(Boolean), [true, false, false, true]);
+  assert.match(marks[3], /^Message 4 follows message 1, but/);
 });
 
 test("clocks that differ by minutes, and a post that waited for the network, contradict no date", () => {

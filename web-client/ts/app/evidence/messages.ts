@@ -91,11 +91,13 @@ class Sequence {
   }
 }
 
+/** A signal has no words that could be read as a reply, and a step of an approval names its own request. */
+const isForPrograms = ({ signal, approval }: ContentReading): boolean => (signal ?? approval) !== undefined;
+
 /** Marks a post that another member's post may have overtaken. */
 function overtaking(indexed: IndexedPost, earlier: Sequence): string | undefined {
-  const { context, signal, approval, post, previousOwn } = indexed;
-  // A signal between programs has no words that could be read as a reply, and a step of an approval names its own request.
-  if ((signal ?? approval) !== undefined) return undefined;
+  const { context, post, previousOwn } = indexed;
+  if (isForPrograms(indexed)) return undefined;
   if (context === undefined) {
     // A post that is slipped in before a reply leaves two of its author's posts where the reader expects one.
     const before = earlier.at(post.position - 1);
@@ -138,7 +140,7 @@ export function reportMessages(result: ExportVerification): ReportedMessage[] {
     const quoted = target && messages[target.post.position];
     const isStray = context?.replyTo !== undefined && target === undefined;
     const follows = [sequence.named(context?.after), target].flatMap((named) => named?.post.position ?? []);
-    dated.push({ post, context, follows });
+    dated.push({ post, context, follows, isForPrograms: isForPrograms(indexed) });
     messages.push({
       number: post.position + 1,
       author: indexed.name,
