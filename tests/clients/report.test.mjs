@@ -160,6 +160,27 @@ test("two files are compared only if both are valid and of one conversation, and
     assert.partialDeepStrictEqual(compare(first, second), expected);
 });
 
+test("a comparison does not hide that one of the files was dated after a signer's retirement, or not at all", async () => {
+  const honest = await check(sample, { key });
+  const { posts, members } = honest.result;
+  const reportWith = (change) => {
+    const result = { ...honest.result, ...change };
+    return { ...honest, ...explain(result, true), result };
+  };
+  const states = [{ agent: members[0].agent, state: "retired", since: "2026-01-02T03:04:05Z" }];
+  const fork = [posts[0], { ...posts[1], recordHash: "another" }];
+  const [first, second] = compare(honest, reportWith({ posts: fork, states })).notes;
+  assert.match(first, /^File 1: When did it exist\? Before /);
+  assert.doesNotMatch(first, /retired/);
+  assert.match(second, /^File 2: .* was retired on 2 January 2026/);
+
+  // The thief adds messages, and leaves out the date that would give him away.
+  const extended = reportWith({ existedBefore: undefined, states: [] });
+  const { notes } = compare(reportWith({ posts: posts.slice(0, 1), states }), extended);
+  assert.match(notes.join(), /^File 1: .* was retired on 2 January 2026/);
+  assert.match(extended.findings.find(({ topic }) => topic === "time").details.join(), /retired/);
+});
+
 test("a hostile file fails without an exception, and cannot write to the terminal", async () => {
   for (const parts of [
     "",

@@ -17,6 +17,8 @@ export interface Comparison {
   readonly kind: "same" | "longer" | "conflict" | "unrelated";
   readonly headline: string;
   readonly summary: string;
+  /** For each file whose own report is not shown, the findings that can tell a thief's file from an honest one. */
+  readonly notes: readonly string[];
   /** How many messages both files begin with. */
   readonly shared: number;
   /** The index of the file whose own report matters most: the longer one, or the only valid one. */
@@ -30,9 +32,23 @@ function unrelated(headline: string, summary: string, main: 0 | 1 = 0): Comparis
     kind: "unrelated",
     headline,
     summary: `${summary} The report below is only about file ${main + 1}.`,
+    notes: [],
     shared: 0,
     main,
   };
+}
+
+/** A good answer about the content is left out, because each of two conflicting files can have one. */
+function noteOn({ findings }: Report, index: number): string {
+  const answers = (["time", "completeness", "content", "states"] as const).flatMap((wanted) =>
+    findings
+      .filter(({ topic, support }) => topic === wanted && (topic !== "content" || support !== "full"))
+      .flatMap(({ topic, support, question, answer, details }) => [
+        `${question} ${answer}.`,
+        ...(topic === "states" && support !== "full" ? details : []),
+      ]),
+  );
+  return `File ${index + 1}: ${answers.join(" ")}`;
 }
 
 export function compare(first: Report, second: Report): Comparison {
@@ -58,11 +74,12 @@ export function compare(first: Report, second: Report): Comparison {
     .slice(0, length)
     .findIndex((post, index) => post.recordHash !== other.posts[index]?.recordHash);
   if (fork >= 0) {
-    const summary = `Both have valid signatures, but one conversation cannot have both versions. Members have signed twice, or their keys were used by somebody else. Rely on neither file from message ${fork + 1} on.`;
+    const summary = `Both have valid signatures, but one conversation cannot have both versions. Members have signed twice, or their keys were used by somebody else. Unless the notes below show which file is false, rely on neither from message ${fork + 1} on.`;
     return {
       kind: "conflict",
       headline: `The files contradict each other at message ${fork + 1}`,
       summary,
+      notes: [first, second].map(noteOn),
       shared: fork,
       main: 0,
     };
@@ -74,6 +91,7 @@ export function compare(first: Report, second: Report): Comparison {
       kind: "same",
       headline: `Both files have the same ${messagesText(length)}`,
       summary,
+      notes: [noteOn(second, 1)],
       shared: length,
       main: 0,
     };
@@ -83,6 +101,7 @@ export function compare(first: Report, second: Report): Comparison {
     kind: "longer",
     headline: `File ${main + 1} is longer by ${messagesText(more)}`,
     summary: `It begins with the ${messagesText(length)} of file ${2 - main}, unchanged. The shorter file may be older, or was ended early. The report below is about file ${main + 1}.`,
+    notes: [main === 0 ? noteOn(second, 1) : noteOn(first, 0)],
     shared: length,
     main,
   };

@@ -23,7 +23,7 @@ const TONES: Record<Comparison["kind"], string> = {
   unrelated: "partial",
 };
 
-export function comparisonView(both: TwoExports, { kind, headline, summary }: Comparison): HTMLElement {
+export function comparisonView(both: TwoExports, { kind, headline, summary, notes }: Comparison): HTMLElement {
   const isUnchecked = kind !== "unrelated" && both.some(({ report }) => report.verdict === "intact");
   return element(
     "section",
@@ -37,6 +37,7 @@ export function comparisonView(both: TwoExports, { kind, headline, summary }: Co
     ...both.map(({ file }, index) => element("p", { class: "file-name" }, `File ${index + 1}: `, untrusted(file.name))),
     element("h2", { id: "comparison" }, headline),
     element("p", {}, summary),
+    ...notes.map((note) => element("p", { class: "note" }, note)),
     isUnchecked ? element("p", { class: "note" }, UNCHECKED) : null,
   );
 }
