@@ -181,7 +181,7 @@ test("a reply in the outbox of version 1 is rewritten once, in pages that surviv
   const [kept, ...rewritten] = texts.map((text) => JSON.parse(text));
   assert.deepEqual(kept, request);
   for (const [at, { payload, until }] of rewritten.entries()) {
-    const { text, context } = readContent(contentFor(payload, "agent:shop"));
+    const { text, context } = readContent(contentFor(payload, "agent:shop", Date.UTC(2026, 0)));
     assert.deepEqual([text, context, until], [`${at}`, { at: Date.UTC(2026, 0), after: after["agent:shop"] }, 9]);
   }
   const bytes = texts.reduce((sum, text, at) => sum + keyAt(at).length + text.length, 0);

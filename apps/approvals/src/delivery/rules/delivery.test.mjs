@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { newEntry, withDevices, withoutDevice, withPost } from "./entry.ts";
+import { readContent, withContext } from "../../../../../web-client/ts/index.ts";
+import { contentFor, newEntry, withDevices, withoutDevice, withPost } from "./entry.ts";
 import {
   chooseDevices,
   emptied,
@@ -66,6 +67,11 @@ test("a lookup chooses the active devices and the idle ones that answer, and say
     none.map((found) => obstacleOf(withLookup(newMailbox(BEN, "box"), found, 0))),
     ["away", "unaccepted", "suspended", "no-device"],
   );
+});
+
+test("a reply that has waited is dated when it is posted, so it does not contradict the requests that passed it", () => {
+  const payload = { kind: "message", content: withContext("Done", { at: 1, after: null }), after: {} };
+  assert.equal(readContent(contentFor(payload, LAPTOP, DAY_MS)).context.at, DAY_MS);
 });
 
 test("a device that was pushed out is chosen until it stays silent, and again after a sign of life", () => {

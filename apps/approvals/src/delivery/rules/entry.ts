@@ -42,10 +42,13 @@ export interface MessagePayload {
   readonly after?: Readonly<Partial<Record<AgentAddress, string>>> | undefined;
 }
 
-/** The post of a message for one device. */
-export function contentFor({ content, after }: MessagePayload, device: AgentAddress): Content {
+/**
+ * The post of a message for one device. It is dated `now`, like the requests and outcomes that may have passed it in the queue. With an
+ * earlier date, the report on an export would mark it.
+ */
+export function contentFor({ content, after }: MessagePayload, device: AgentAddress, now: number): Content {
   const context = after && readContext(content);
-  return context ? withContext(content, { at: context.at, after: after[device] ?? null }) : content;
+  return context ? withContext(content, { at: now, after: after[device] ?? null }) : content;
 }
 
 /** What a caller gives to the outbox. */
