@@ -184,6 +184,15 @@ test("the list goes by the backend's time of a post, whatever date its author gi
   assert.equal(latestAfter(undefined, shown[1], 1, 100).time, 60);
 });
 
+test("a post that is certified twice has no time from the backend, which may be that of either copy", () => {
+  const arrivals = new Map(["again", "once"].map((text) => [hashOf(text), 50]));
+  const shown = rows(history(post("again"), post("once"), post("again")), [], { arrivals });
+  assert.deepEqual(
+    shown.map(({ receivedAt }) => receivedAt),
+    [undefined, 50, undefined],
+  );
+});
+
 test("a window follows the end of the history, except after a jump, and stays inside the history", () => {
   const after = (...moves) => Object.values(moves.reduce((window, move) => moved(window, move, 100, 10), undefined));
   assert.deepEqual(after("stay"), [90, Infinity]);

@@ -97,12 +97,19 @@ function rowOf(post: ShownPost, key: string, { viewer, members, ending, checks, 
 export function rowsOf(posts: readonly ShownPost[], facts: RowFacts): Row[] {
   const keys = new Set<string>();
   const rows: Row[] = [];
+  // An author can have one post certified twice. Its hash has only one time, which would be false for one of the rows.
+  const arrivals = new Map(facts.arrivals);
+  const hashes = new Set<string>();
+  for (const { hash } of posts) {
+    if (hashes.has(hash)) arrivals.delete(hash);
+    hashes.add(hash);
+  }
   for (const post of posts) {
     if (facts.checks.get(post) === "unaccepted") continue;
     // An author can have two posts certified under one id. The second must not hide behind the first.
     const key = keys.has(keyOf(post)) && "position" in post ? `${keyOf(post)} ${post.position}` : keyOf(post);
     keys.add(key);
-    rows.push(rowOf(post, key, facts));
+    rows.push(rowOf(post, key, { ...facts, arrivals }));
   }
   return rows;
 }

@@ -33,7 +33,8 @@ export interface Row {
   /**
    * When the backend got the post from its author, in milliseconds since the epoch by the backend's clock. Show this time: no member
    * can set it back. It is `undefined` for this agent's own posts, in an `AgentObject`, and for a post that this device has only as a
-   * certified record, for example after it was away from a group of four or more. It is not signed, and no export has it.
+   * certified record, for example after it was away from a group of four or more. It is not signed, and no export has it. An author can
+   * have one post certified twice: then both rows lack the time, and the first has the later one if it is shown alone.
    */
   readonly receivedAt: number | undefined;
   /** The date that the author gave the post, in the same unit. It can be false, so say whose word it is. A post without a context has none. */
