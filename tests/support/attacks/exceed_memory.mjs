@@ -21,7 +21,12 @@ export async function attack({ counts = {}, ...rest }) {
     flood(target, { connections: 4, path: PUBLISH, body: () => publish }),
   ];
   for (let number = 0; number < AT_ONCE; number += 1) {
-    begin(target, PUBLISH, publish.length).write(publish.subarray(0, -1));
+    // An upload that never ends gets an answer only if it is refused or evicted. The floods may then always find room.
+    begin(target, PUBLISH, publish.length)
+      .on("response", ({ headers }) => {
+        if (String(headers["grpc-message"]).includes("memory")) counts.memory = (counts.memory ?? 0) + 1;
+      })
+      .write(publish.subarray(0, -1));
     begin(target, QUERY, query.length)
       .on("response", () => {})
       .end(query);
