@@ -34,7 +34,10 @@ export async function checkAgent(route) {
   } catch (error) {
     if (error instanceof MissingRoute) return { state: "no-route", advice: [] };
     if (!(error instanceof Failure)) throw error;
-    const advice = error instanceof AgentRefusal ? [] : ["Read the Worker's log."];
+    const advice =
+      error instanceof AgentRefusal
+        ? []
+        : ["Read the Worker's log. If it has no agent, let it answer 404 below /conclave/approvals/."];
     return { state: "fails", problem: `it cannot be checked, because ${error.message}`, advice };
   }
   const { name, receipts, problems } = answer;
