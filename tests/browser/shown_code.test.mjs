@@ -72,12 +72,13 @@ describe("the code that we show", () => {
       `import * as approvals from "@conclave/approvals/react";
       import * as client from "@conclave/client/react";
       import { createRoot } from "react-dom/client";
+      import { Approvals } from "./Approvals.jsx";
       const { useEndpoint, useLive, ...entries } = { ...client, ...approvals };
       const hooks = Object.entries(entries).filter(([name]) => name.startsWith("use"));
       const stateOf = ({ error, isLoading, isCatchingUp }) => (isLoading || isCatchingUp ? "waits" : error?.code);
       const Hooks = () =>
         hooks.map(([name, use]) => <p key={name}>{name} {stateOf(use(name === "useConversation" ? "agent:bob" : undefined))}</p>);
-      const page = <client.ConclaveProvider url="${suite.deployment.url}" name="bob"><Hooks /></client.ConclaveProvider>;
+      const page = <client.ConclaveProvider url="${suite.deployment.url}" name="bob"><main><Hooks /></main><aside><Approvals /></aside></client.ConclaveProvider>;
       createRoot(document.getElementById("root")).render(page);`,
     );
     project.write("write_to.html", html("/write_to.jsx"));
@@ -257,7 +258,12 @@ describe("the code that we show", () => {
     await using context = await suite.browser.newContext();
     const page = await visit(context, "failing.html");
     await page.getByText("useConnection name-taken").waitFor();
-    const states = await page.getByRole("paragraph").allTextContents();
+    const states = await page.locator("main p").allTextContents();
+    assert.doesNotMatch(
+      await page.locator("aside").textContent(),
+      /Catching up|Nothing to approve/,
+      "the guide's list",
+    );
     assert.ok(states.length >= 5, String(states));
     assert.deepEqual(
       states.filter((state) => !state.endsWith(" name-taken")),

@@ -119,6 +119,7 @@ export class ConversationPane {
     const { connection, conversations } = this.#endpoint.state;
     // A running experiment has its own explanation.
     if (this.#playground?.link.isCut) return [];
+    if (connection.isStorageFull) return ["The browser's storage is full. The demo goes on when there is room."];
     if (connection.state === "offline") return ["The server cannot be reached. Your posts are sent when it is back."];
     if (this.#playground !== undefined && this.#playground.present.size < ROLES.length) return [];
     const pause = conversations.find(({ address }) => address === this.address)?.detail;

@@ -56,7 +56,7 @@ export function App({ user }: { user: string }) {
           <Approvals />
         </div>
 
-        <aside>
+        <aside hidden={status === "failed"}>
           <Messages address={SHOP} />
           <Devices />
         </aside>

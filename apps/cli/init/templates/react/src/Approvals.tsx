@@ -11,7 +11,7 @@ const hasEnded = ({ status }: Approval) => !["open", "sending", "sent"].includes
 
 /** The open requests, and below them the history. Keep the list's order: `isReady` relies on it. */
 export function Approvals() {
-  const { isCatchingUp, requests, hasOlder, loadOlder, historyError } = useApprovals(APPROVALS);
+  const { error, isCatchingUp, requests, hasOlder, loadOlder, historyError } = useApprovals(APPROVALS);
   const { status } = useConnection();
   const open = requests.filter((request) => !hasEnded(request));
   const ended = requests.filter(hasEnded);
@@ -23,7 +23,9 @@ export function Approvals() {
           <h2 id="approvals">Approvals</h2>
           <Action run={startOrder}>Start a purchase</Action>
         </div>
-        {open.length === 0 && status !== "failed" && (
+        {/* In any other status, App.tsx says what is wrong. */}
+        {error && status === "online" && <p role="alert">{error.message}</p>}
+        {open.length === 0 && !error && (
           <p className="empty">
             {isCatchingUp ? "Catching up…" : "Nothing to approve. Start a purchase, and the shop asks you."}
           </p>
