@@ -444,61 +444,6 @@ test("a sign-out waits until the stored posts have left, and the other member se
   await reader.when("the last post", ({ rows }) => rows[1]?.text === "goodbye" && rows[1].status === "failed");
 });
 
-test("a first post that is only stored, and its invitation, leave before a sign-out", async () => {
-  const reader = await open("first-reader");
-  const leaver = await device("yara", "pc");
-  await leaver.send(reader.address, "goodbye", { until: "stored" });
-  await retireDevice(leaver);
-  await leaver.close();
-  await watched(conversation(reader, leaver.address)).when("the post", ({ rows }) => rows[0]?.text === "goodbye");
-});
-
-test("a sign-out also waits for a plain `send` of another tab, and refuses one that comes too late", async () => {
-  const lookup = Promise.withResolvers();
-  let isHolding = false;
-  let late;
-  const slowFetch = async (url, init) => {
-    if (isHolding && url.endsWith("/Lookup")) await lookup.promise;
-    if (url.endsWith("/RetireDevice")) late = await send("too late").catch(({ code }) => code);
-    return fetch(url, init);
-  };
-  const send = (text) => tab.send(reader.address, text, { until: "stored" });
-  const store = path.join(folder.path, "last-reader.db");
-  const reader = await open("last-reader", { store });
-  const leaver = await device("zoe", "pc", { fetch: slowFetch });
-  const tab = await device("zoe", "pc");
-  await reader.close();
-  isHolding = true;
-  const sending = send("goodbye");
-  // The owner takes a tab's calls in order.
-  await tab.contacts();
-  const retiring = retireDevice(leaver);
-  const isRefused = () => tab.send("nobody", "probe").catch(({ code }) => code !== "invalid-address");
-  await until("the sign-out to hold new sends", isRefused).finally(lookup.resolve);
-  await Promise.all([sending, retiring]);
-  assert.equal(late, "certification-unavailable");
-  await Promise.all([tab.close(), leaver.close()]);
-  const view = watched(conversation(await open("last-reader", { store }), leaver.address));
-  await view.when("the post", ({ rows }) => rows.map(({ text }) => text).join() === "goodbye");
-});
-
-test("a device sends again after a sign-out that has failed", async () => {
-  const failingFetch = async (url, init) =>
-    url.endsWith("/RetireDevice") ? new Response(null, { status: 503 }) : fetch(url, init);
-  const stayer = await device("stan", "pc", { fetch: failingFetch });
-  const { address } = await open("stans-reader");
-  await assert.rejects(retireDevice(stayer), { code: "network-unavailable" });
-  await stayer.send(address, "still here");
-});
-
-test("`close` waits for a send that nobody has awaited", async () => {
-  const reader = await open("unawaited-reader");
-  const script = await open("unawaited");
-  const sending = script.send(reader.address, "last words", { until: "stored" });
-  await Promise.all([sending, script.close()]);
-  await watched(conversation(reader, script.address)).when("the post", ({ rows }) => rows[0]?.text === "last words");
-});
-
 test("a post has the deployment's time, whenever the local clock is set, and in every tab", async (t) => {
   const { now } = Date;
   let aheadMs = 2 * HOUR_MS;

@@ -6,6 +6,7 @@ import { Endpoint, withContext } from "../../target/client-package/dist/node.js"
 import { checkExport, reportText, verify } from "../../target/client-package/dist/verify.js";
 import {
   acceptDevice,
+  conversation,
   deviceOf,
   judgePost,
   listDevices,
@@ -283,6 +284,62 @@ test("a retired device keeps its history and sends no more, and peers mark its l
   await retireDevice(reopened);
   assert.deepEqual(await texts(reopened, shop.address), ["before"]);
   assert.equal(reopened.state.connection.state, "offline");
+});
+
+/** The texts of an author's posts that a reader has, certified or not. */
+const rowTexts = async (reader, author) =>
+  (await conversation(reader, author.address).load()).rows.map(({ text }) => text);
+
+test("a first post that is only stored, and its invitation, leave before a sign-out", async () => {
+  await using reader = await program("first-reader");
+  await using leaver = await open("yara");
+  await leaver.send(reader.address, "goodbye", { until: "stored" });
+  await retireDevice(leaver);
+  await leaver.close();
+  await until("the post", async () => (await rowTexts(reader, leaver)).includes("goodbye"));
+});
+
+test("a sign-out also waits for a plain `send` of another tab, and refuses one that comes too late", async () => {
+  const network = intercepted();
+  const store = machine.file("last-reader.db");
+  const away = await program("last-reader", { store });
+  await away.close();
+  await using leaver = await open("zoe", { fetch: network.fetch });
+  await using tab = await open("zoe");
+  const send = (text) => tab.send(away.address, text, { until: "stored" });
+  const lookup = Promise.withResolvers();
+  let late;
+  network.answer = async (url) => {
+    if (url.endsWith("/Lookup")) await lookup.promise;
+    if (url.endsWith("/RetireDevice")) late = await send("too late").catch(({ code }) => code);
+  };
+  const sending = send("goodbye");
+  // The owner takes a tab's calls in order.
+  await tab.contacts();
+  const retiring = retireDevice(leaver);
+  const isRefused = () => tab.send("nobody", "probe").catch(({ code }) => code !== "invalid-address");
+  await until("the sign-out to hold new sends", isRefused).finally(lookup.resolve);
+  await Promise.all([sending, retiring]);
+  assert.equal(late, "certification-unavailable");
+  await Promise.all([tab.close(), leaver.close()]);
+  await using reader = await program("last-reader", { store });
+  await until("the post", async () => (await rowTexts(reader, leaver)).join() === "goodbye");
+});
+
+test("a device sends again after a sign-out that has failed", async () => {
+  const network = intercepted();
+  network.answer = (url) => (url.endsWith("/RetireDevice") ? new Response(null, { status: 503 }) : undefined);
+  await using stayer = await open("stan", { fetch: network.fetch });
+  await using reader = await program("stans-reader");
+  await assert.rejects(retireDevice(stayer), { code: "network-unavailable" });
+  await stayer.send(reader.address, "still here");
+});
+
+test("`close` waits for a send that nobody has awaited", async () => {
+  await using reader = await program("unawaited-reader");
+  const script = await program("unawaited");
+  await Promise.all([script.send(reader.address, "last words", { until: "stored" }), script.close()]);
+  await until("the post", async () => (await rowTexts(reader, script)).includes("last words"));
 });
 
 test("a device that retires itself knows it, and its user starts again after a reset", async () => {
