@@ -161,6 +161,7 @@ test("an asker whose clock steps back still makes a receipt without a warning", 
   await submitApproval(shop, eva.user, ORDER);
   const { id } = await findApproval(shop, ORDER.key);
   t.mock.method(shop, "now", () => Date.now() - 30 * DAY_MS);
+  t.mock.method(shop, "checkedNow", async () => shop.now());
   await post(eva, shop, await decision(eva, id));
   const { receipt } = await requestApproval(shop, eva.user, ORDER);
   const options = { registryKey: await shop.registryKey(), expect: { asker: shop.address, to: eva.user } };

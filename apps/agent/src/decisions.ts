@@ -94,7 +94,7 @@ async function watch(
       while (!isDone(list.get().requests)) {
         waiting.throwIfAborted();
         const change = new Promise<void>((resolve) => (changed = resolve));
-        // A list stays as it is when its endpoint fails. Only `load` reports that.
+        // `load` throws why the endpoint has ended.
         await Promise.race([change, endpoint.closed.then(() => list.load())]);
       }
     });
