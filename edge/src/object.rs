@@ -10,7 +10,7 @@ use conclave_grpc_web::{Code, Status};
 use conclave_operations::registry_commands;
 use conclave_registry::{Registry, RegistryOpenError};
 use conclave_topiclog::{
-    host::{Host, RegistryProgram},
+    host::{Host, RegistryProgram, data_lost},
     moved,
     platform::{ObjectName, ObjectPlatform as _, SocketId},
 };
@@ -143,11 +143,11 @@ fn open_registry(platform: &DurableObject) -> Result<RegistryProgram, Status> {
         Registry::open(platform.sql().clone(), configuration, &mut RuntimeRandomness).map_err(|error| {
             // Details about keys and storage belong in the operator's log only.
             console_error!("registry: {error}");
-            Status::unavailable(if error == RegistryOpenError::Lost {
-                "the deployment has no data, and waits for a restore"
+            if error == RegistryOpenError::Lost {
+                data_lost()
             } else {
-                "the Registry cannot be opened"
-            })
+                Status::unavailable("the Registry cannot be opened")
+            }
         })?;
     Ok(Rc::new(move |method, request| {
         registry_commands::handle(

@@ -148,7 +148,7 @@ describe("backup and restore", () => {
     await operate(seeded.url, "restore", place);
   });
 
-  test("with the key that a backup advises, an empty deployment serves no Registry until that backup is restored", async (context) => {
+  test("with the key that a backup advises, an empty deployment takes no name or envelope until that backup is restored", async (context) => {
     const place = path.join(folder.path, "pinned");
     // For an address on this machine, the advice is no warning.
     const remote = new OperatorLink(deployment.url, OPERATOR.CONCLAVE_OPERATOR_TOKEN);
@@ -163,14 +163,18 @@ describe("backup and restore", () => {
     });
     assert.ok(hasWarnings);
     const [, CONCLAVE_REGISTRY_KEY] = /CONCLAVE_REGISTRY_KEY=(\S+)/.exec(text);
-    const lost = await Deployment.start({ shards: 2, variables: { ...OPERATOR, CONCLAVE_REGISTRY_KEY } });
+    // It has one shard, as after a reshard. One envelope in it would keep the backup of two shards out.
+    const lost = await Deployment.start({ shards: 1, variables: { ...OPERATOR, CONCLAVE_REGISTRY_KEY } });
     context.after(() => lost.stop());
+    const publish = () => connect(lost.url).publish.publish({ envelopes: [groupMessage(groups[0], "too early")] });
+    await assert.rejects(publish(), { code: Code.Unavailable, message: /waits for a restore/ });
     const status = await runOperator(lost.url, ["status"]);
     assert.equal(status.code, 3);
     assert.match(status.stdout, /waits for a restore[^]*operate restore PLACE/);
     const foreign = await runOperator(lost.url, ["restore", path.join(folder.path, "seeded"), "--yes"]);
     assert.match(foreign.stderr, /the backup has the key .* but CONCLAVE_REGISTRY_KEY is/);
     await operate(lost.url, "restore", place);
+    await publish();
     assert.deepEqual((await operate(lost.url, "status")).warnings, []);
     assert.doesNotMatch((await runOperator(lost.url, ["backup", `${place}-2`])).stdout, /CONCLAVE_REGISTRY_KEY/);
   });

@@ -17,13 +17,14 @@ use super::{
 use crate::{
     answer,
     callers::{Callers, Meter},
+    host::data_lost,
     platform::{ObjectName, Platform},
 };
 
 /// How often a process with requests reads the Registry's access list.
 const ACCESS_INTERVAL_MS: u64 = 10_000;
-/// The same after a card with an unknown signer, which may mean that the Registry has a new key.
-const UNKNOWN_SIGNER_INTERVAL_MS: u64 = 1_000;
+/// The same while a call depends on news: the Registry may have a new key, or a restore may have finished.
+const URGENT_INTERVAL_MS: u64 = 1_000;
 /// The timeout of that read.
 const ACCESS_DEADLINE_MS: u32 = 5_000;
 /// How long a device's new proof waits for the Registry to say whether the device is retired.
@@ -35,7 +36,8 @@ impl<P: Platform> Backend<P> {
     /// # Errors
     /// UNAUTHENTICATED for a bad proof, or a device without a login. PERMISSION_DENIED for a suspended caller, or a device
     /// that is retired or another user's. RESOURCE_EXHAUSTED at a rate limit.
-    /// UNAVAILABLE for a proof if this process has never reached the Registry.
+    /// UNAVAILABLE for a proof if this process has never reached the Registry, and for a publish while the deployment waits
+    /// for a restore.
     pub async fn admit(&self, path: &str, caller: &mut Caller, proof: Option<&str>) -> Result<(), Status> {
         self.keep_access_list_fresh().await;
         if let Some(proof) = proof {
@@ -57,7 +59,22 @@ impl<P: Platform> Backend<P> {
         };
         // Charge first, so that the calls of a suspended caller are limited too.
         meter.spend(category, 1)?;
-        meter.check_not_suspended()
+        meter.check_not_suspended()?;
+        if category == Category::PublishRequest {
+            self.check_data_not_lost().await?;
+        }
+        Ok(())
+    }
+
+    /// The restore would delete an acknowledged envelope. And a shard with envelopes takes no backup that has more shards.
+    async fn check_data_not_lost(&self) -> Result<(), Status> {
+        let is_lost = || self.callers().borrow().access.is_data_lost();
+        if is_lost()
+            && let Some(read) = self.read_access_list(URGENT_INTERVAL_MS)
+        {
+            read.await;
+        }
+        if is_lost() { Err(data_lost()) } else { Ok(()) }
     }
 
     async fn keep_access_list_fresh(&self) {
@@ -122,7 +139,7 @@ impl<P: Platform> Backend<P> {
         };
         let mut verified = verify();
         if verified == Err(ProofError::Card)
-            && let Some(read) = self.read_access_list(UNKNOWN_SIGNER_INTERVAL_MS)
+            && let Some(read) = self.read_access_list(URGENT_INTERVAL_MS)
         {
             read.await;
             verified = verify();
@@ -163,9 +180,13 @@ impl<P: Platform> Backend<P> {
             let answered = platform
                 .call(ObjectName::Registry, "access", Vec::new(), ACCESS_DEADLINE_MS)
                 .await;
-            let list = answered
-                .ok()
-                .and_then(|bytes| answer::decode(bytes).result.and_then(decode_message).ok());
+            let result = answered
+                .map_err(Status::from)
+                .and_then(|bytes| answer::decode(bytes).result);
+            if result.as_ref().is_err_and(|failure| *failure == data_lost()) {
+                callers.borrow_mut().access.found_data_lost(number);
+            }
+            let list = result.and_then(decode_message).ok();
             callers.borrow_mut().access.end_read(number, list);
         })
     }

@@ -19,6 +19,8 @@ pub(crate) struct AccessCache {
     /// Reads are numbered, so that a late answer cannot replace a newer list.
     last_begun: u64,
     last_stored: u64,
+    /// The latest read at which the Registry said that the deployment has lost its data.
+    last_lost: u64,
 }
 
 impl AccessCache {
@@ -29,6 +31,16 @@ impl AccessCache {
     /// Whether `agent` was retired in the last minutes. `Backend::admit` asks the Registry about earlier retirements.
     pub(crate) fn was_just_retired(&self, agent: AgentId) -> bool {
         self.retired.contains(agent.as_bytes())
+    }
+
+    /// Whether the deployment has lost its data, and no list has arrived since.
+    pub(crate) const fn is_data_lost(&self) -> bool {
+        self.last_lost > self.last_stored
+    }
+
+    /// Records that the read `number` has found the data lost.
+    pub(crate) fn found_data_lost(&mut self, number: u64) {
+        self.last_lost = self.last_lost.max(number);
     }
 
     /// Returns the number of a new read, unless one began in the last `interval_ms`.

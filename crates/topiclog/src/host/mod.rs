@@ -55,6 +55,12 @@ pub type RegistryProgram = Rc<dyn Fn(&str, Bytes) -> Result<Vec<u8>, Status>>;
 /// Opens the Registry on an object's database. The Registry's rules are in another crate.
 pub type OpenRegistry<P> = fn(&P) -> Result<RegistryProgram, Status>;
 
+/// The failure of [`OpenRegistry`] in a deployment that has lost its data. The Worker then refuses every publish with it.
+#[must_use]
+pub fn data_lost() -> Status {
+    Status::unavailable("the deployment has no data, and waits for a restore")
+}
+
 enum Program<P: ObjectPlatform> {
     Shard(Rc<Shard<P>>),
     Sequencer(Rc<Sequencer<P>>),
