@@ -136,7 +136,7 @@ export class Backend {
    */
   async publish(envelopes: readonly Envelope[], options: CallOptions = {}): Promise<readonly EnvelopeMeta[]> {
     checkOptions.publish(options);
-    const request = { envelopes: this.#encodePublish(envelopes).map(({ message }) => message) };
+    const request = publishRequest(envelopes, this.configuration);
     try {
       const metas = await this.#call(PUBLISH, request, options);
       if (metas.length === envelopes.length) return metas;
@@ -329,34 +329,34 @@ export class Backend {
     }
     return responses;
   }
+}
 
-  /** Converts the envelopes to messages. Throws if they exceed the deployment's limits. */
-  #encodePublish(envelopes: readonly Envelope[]): readonly Sized<typeof ClientEnvelopeSchema>[] {
-    const { maxEnvelopeBytes, maxRequestBytes, maxPublishTopics } = this.configuration.limits;
-    const refuse = (what: string, index?: number) => {
-      const message = `Publish failed: ${what}. Nothing was sent, and a publish is not split: publish fewer envelopes at once.`;
-      throw new PublishError("invalid-argument", message, { isRefused: true, reason: "too-large", index });
-    };
-    const write = (envelope: Envelope) => sized(ClientEnvelopeSchema, envelopeToWire(envelope));
-    const encoded = encodeAll("envelopes", write, ["kind"], envelopes, (what, cause, index) => {
-      const reason = "malformed-payload";
-      return new PublishError("invalid-argument", `Publish failed: ${what}. Nothing was sent.`, {
-        isRefused: true,
-        reason,
-        index,
-        cause,
-      });
+/** Makes the request of a publish. Throws if the envelopes exceed the deployment's limits. */
+function publishRequest(envelopes: readonly Envelope[], { limits }: Configuration) {
+  const { maxEnvelopeBytes, maxRequestBytes, maxPublishTopics } = limits;
+  const refuse = (what: string, index?: number) => {
+    const message = `Publish failed: ${what}. Nothing was sent, and a publish is not split: publish fewer envelopes at once.`;
+    throw new PublishError("invalid-argument", message, { isRefused: true, reason: "too-large", index });
+  };
+  const write = (envelope: Envelope) => sized(ClientEnvelopeSchema, envelopeToWire(envelope));
+  const encoded = encodeAll("envelopes", write, ["kind"], envelopes, (what, cause, index) => {
+    const reason = "malformed-payload";
+    return new PublishError("invalid-argument", `Publish failed: ${what}. Nothing was sent.`, {
+      isRefused: true,
+      reason,
+      index,
+      cause,
     });
-    let bytes = 0;
-    for (const [index, { length }] of encoded.entries()) {
-      if (length > maxEnvelopeBytes) refuse(`envelope ${index} has ${length} bytes of ${maxEnvelopeBytes}`, index);
-      bytes += length + prefixBytes(length);
-    }
-    const named = new Set(envelopes.flatMap((envelope) => topics.of(envelope) ?? []));
-    if (bytes > maxRequestBytes) refuse(`the request has ${bytes} bytes of ${maxRequestBytes}`);
-    if (named.size > maxPublishTopics) refuse(`the request is of ${named.size} topics of ${maxPublishTopics}`);
-    return encoded;
+  });
+  let bytes = 0;
+  for (const [index, { length }] of encoded.entries()) {
+    if (length > maxEnvelopeBytes) refuse(`envelope ${index} has ${length} bytes of ${maxEnvelopeBytes}`, index);
+    bytes += length + prefixBytes(length);
   }
+  const named = new Set(envelopes.flatMap((envelope) => topics.of(envelope) ?? []));
+  if (bytes > maxRequestBytes) refuse(`the request has ${bytes} bytes of ${maxRequestBytes}`);
+  if (named.size > maxPublishTopics) refuse(`the request is of ${named.size} topics of ${maxPublishTopics}`);
+  return { envelopes: encoded.map(({ message }) => message) };
 }
 
 /** Creates the error for an invalid argument from a description, a cause and the entry's index. */
