@@ -56,6 +56,7 @@ export interface LiveSource<T> {
   readonly initial: T;
   /** The further fields that a failure sets, such as another flag that says "wait". */
   readonly whenFailed?: Partial<T> | undefined;
+  /** Makes the next snapshot. */
   read(): Promise<T>;
   /** Runs when the first subscriber comes. Returns what to run when the last one leaves. */
   watch(refresh: () => void): () => void;
