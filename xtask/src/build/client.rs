@@ -30,7 +30,7 @@ const MODULE_FOLDER: &str = "client-module";
 
 /// Flags of `wasm-opt` that keep the copies of a generic function alike and side by side, so that they compress well (decision 0043).
 const COMPRESSIBLE: &[&str] = &[
-    "--one-caller-inline-max-function-size=40",
+    "--one-caller-inline-max-function-size=15",
     "--reorder-functions-by-name",
 ];
 
