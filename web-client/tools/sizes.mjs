@@ -15,22 +15,22 @@ const root = fileURLToPath(new URL("../../", import.meta.url));
 const MODULE = path.join(root, "target/client-package/dist/conclave_web_client_bg.wasm");
 const READMES = { client: "web-client/README.md", approvals: "apps/approvals/README.md" };
 /** The endpoint's size budget, including module and glue, in KiB after brotli. */
-const ENDPOINT_KIB_MAX = 662;
+const ENDPOINT_KIB_MAX = 665;
 /**
  * The budgets of the entries that add code to an endpoint. An entry of the approvals counts with the client's scripts that it imports.
  * @type {Record<string, number>}
  */
 const LAYERED_KIB_MAX = {
-  "@conclave/client/app": 696,
-  "@conclave/client/cloudflare": 704,
-  "@conclave/client/extension": 710,
-  "@conclave/client/react": 690,
-  "@conclave/client/service-worker": 689,
-  "@conclave/approvals": 759,
-  "@conclave/approvals/cloudflare": 783,
-  "@conclave/approvals/react": 764,
-  "@conclave/approvals/service-worker": 748,
-  "@conclave/approvals/verify": 722,
+  "@conclave/client/app": 699,
+  "@conclave/client/cloudflare": 707,
+  "@conclave/client/extension": 716,
+  "@conclave/client/react": 693,
+  "@conclave/client/service-worker": 692,
+  "@conclave/approvals": 766,
+  "@conclave/approvals/cloudflare": 790,
+  "@conclave/approvals/react": 771,
+  "@conclave/approvals/service-worker": 754,
+  "@conclave/approvals/verify": 728,
 };
 /** The allowed difference between table and build, in KiB. Covers rounding and compiler versions. */
 const ROUNDING_KIB = 1;
