@@ -173,6 +173,7 @@ test("a comparison does not hide that one of the files was dated after a signer'
   assert.match(first, /^File 1: When did it exist\? Before /);
   assert.doesNotMatch(first, /retired/);
   assert.match(second, /^File 2: .* was retired on 2 January 2026/);
+  assert.match(second, /Not proven for \S+ \(device retired on 2 January 2026/);
 
   // The thief adds messages, and leaves out the date that would give him away.
   const extended = reportWith({ existedBefore: undefined, states: [] });

@@ -41,7 +41,11 @@ export function statesFinding(
     ];
     return [{ ...asked, support: "full", answer: `Yes, on ${timeText(existedBefore)}, by the server's word`, details }];
   }
-  const answer = `Not proven for ${listText(doubted.map(({ agent }) => nameOf(agent)))}`;
+  // The verdict shows the answer without its details, so a retirement is in both.
+  const names = doubted.map(({ agent, state, since = "" }) =>
+    state === "retired" ? `${nameOf(agent)} (device retired on ${timeText(since)})` : nameOf(agent),
+  );
+  const answer = `Not proven for ${listText(names)}`;
   const details = [
     `The server dated this file on ${timeText(existedBefore)}.`,
     ...states.flatMap((signer) => doubtText(signer, nameOf(signer.agent)) ?? []),
