@@ -70,7 +70,7 @@ export async function copyReceipts(route, archive) {
     copy.pages.push(await archive.writeEntries(entries));
     copy.entries += entries.length;
     copy.receipts += ended.length;
-    progress(`Copied ${copy.receipts.toLocaleString("en")} receipts`);
+    progress(`Receipts copied: ${copy.receipts.toLocaleString("en")}`);
   }
 }
 
