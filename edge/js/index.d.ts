@@ -43,6 +43,7 @@ export interface BodySource {
 
 export interface FileSource {
   next(): Promise<Uint8Array | undefined>;
+  isEvicted(): boolean;
   free(): void;
 }
 
