@@ -66,7 +66,7 @@ export const MISTAKES = {
     right: "!isConversationFull(thrown)",
     wrong: "true",
     foundBy: "reports do not grow with an absence",
-    seed: 14,
+    seed: 65,
   },
   "a-later-ending-replaces-the-first": {
     file: "apps/approvals/src/asking/rules/asked.ts",
@@ -150,7 +150,7 @@ export const MISTAKES = {
     right: "directory.stopStoring(user, devices);",
     wrong: "",
     foundBy: "an erased user stays erased",
-    seed: 10,
+    seed: 43,
   },
   "an-erased-user-still-pays": {
     file: "apps/approvals/src/asking/erasure.ts",
@@ -276,7 +276,7 @@ export const MISTAKES = {
     right: "const ended = new Set",
     wrong: "return; const ended = new Set",
     foundBy: "a sign-out leaves no post unsent",
-    seed: 8,
+    seed: 10,
   },
   "one-quota-fills-every-view": {
     file: "web-client/ts/app/conversations/view.ts",
