@@ -258,6 +258,16 @@ test("a served program gets no hello, request, decision or outcome, and its agen
   assert.equal(await until("the last message", served), '"Bye"\n');
 });
 
+test("an id that begins with a hyphen is not read as an option, and an option's value stays with its option", async () => {
+  // `-V` would print the version, and exit with 0.
+  const id = `-V${"a".repeat(41)}`;
+  const { error } = await machine.command("served", "reject", "--note", `-${"b".repeat(42)}`, id);
+  assert.partialDeepStrictEqual(error, {
+    code: "not-received",
+    message: `this agent has got no request with the id ${id}`,
+  });
+});
+
 test("neither a reader nor a served program gets a retired device's message", async (t) => {
   const stolen = await device(t, "hana");
   const phone = await device(t, "hana", machine.file("phone.db"));

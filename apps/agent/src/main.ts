@@ -8,6 +8,7 @@ import { commands } from "./commands.js";
 import { EXIT } from "./context.js";
 import { AgentError, describe, report } from "./errors.js";
 import { checkArguments } from "./exact.js";
+import { withEscapedId } from "./id_argument.js";
 
 // Every waiting conversation listens to one signal.
 setMaxListeners(0);
@@ -21,8 +22,10 @@ const stop = new AbortController();
 for (const name of ["SIGHUP", "SIGINT", "SIGTERM"]) process.once(name, () => stop.abort());
 
 try {
-  checkArguments(process.argv.slice(2));
-  await commands(stop.signal).parseAsync();
+  const words = process.argv.slice(2);
+  checkArguments(words);
+  const program = commands(stop.signal);
+  await program.parseAsync(withEscapedId(program, words), { from: "user" });
 } catch (thrown) {
   process.exitCode = fail(thrown);
 }
