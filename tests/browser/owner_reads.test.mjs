@@ -227,7 +227,7 @@ describe("owner reads", () => {
       },
       [file.toString(), key],
     );
-    assert.deepEqual(JSON.parse(JSON.stringify(inNode)), inPage);
+    assert.deepEqual(inPage, inNode);
     assert.deepEqual(
       inPage.posts.map(({ content }) => content[0].text),
       [...TEXTS, "late"],
