@@ -73,7 +73,8 @@ function progressOf(post: ShownPost, author: Member, ending: string | undefined)
   return { ...rest, status: post.stage === "recorded" ? "waiting" : "sent", progress: post } as const;
 }
 
-function rowOf(post: ShownPost, key: string, { viewer, members, ending, checks, unread, arrivals }: RowFacts): Row {
+function rowOf(post: ShownPost, key: string, receivedAt: number | undefined, facts: RowFacts): Row {
+  const { viewer, members, ending, checks, unread } = facts;
   const { author, content, hash, postId } = post;
   const member = members.find(({ agent }) => agent === author) ?? { agent: author, user: undefined, device: "ok" };
   const check = checks.get(post);
@@ -83,7 +84,7 @@ function rowOf(post: ShownPost, key: string, { viewer, members, ending, checks, 
     author,
     mine: isOwn(member, viewer),
     ...wordsOf(content),
-    receivedAt: arrivals.get(hash) || undefined,
+    receivedAt,
     content,
     ...progressOf(post, member, ending),
     isUnread: unread.has(hash),
@@ -98,18 +99,15 @@ export function rowsOf(posts: readonly ShownPost[], facts: RowFacts): Row[] {
   const keys = new Set<string>();
   const rows: Row[] = [];
   // An author can have one post certified twice. Its hash has only one time, which would be false for one of the rows.
-  const arrivals = new Map(facts.arrivals);
-  const hashes = new Set<string>();
-  for (const { hash } of posts) {
-    if (hashes.has(hash)) arrivals.delete(hash);
-    hashes.add(hash);
-  }
+  const isRepeated = new Map<string, boolean>();
+  for (const { hash } of posts) isRepeated.set(hash, isRepeated.has(hash));
   for (const post of posts) {
     if (facts.checks.get(post) === "unaccepted") continue;
     // An author can have two posts certified under one id. The second must not hide behind the first.
     const key = keys.has(keyOf(post)) && "position" in post ? `${keyOf(post)} ${post.position}` : keyOf(post);
     keys.add(key);
-    rows.push(rowOf(post, key, { ...facts, arrivals }));
+    const receivedAt = isRepeated.get(post.hash) ? undefined : facts.arrivals.get(post.hash) || undefined;
+    rows.push(rowOf(post, key, receivedAt, facts));
   }
   return rows;
 }
