@@ -11,6 +11,8 @@ import {
   withdrawApproval,
 } from "../../target/approvals-package/dist/index.js";
 import { acceptDevice, listDevices, retireDevice } from "../../target/client-package/dist/app.js";
+import { readContent } from "../../target/client-package/dist/node.js";
+import { sendReply } from "../../target/approvals-package/dist/asking/sending.js";
 import { APPROVAL_LIMITS } from "../../target/approvals-package/dist/delivery/rules/limits.js";
 import { approvalPartsOf, buildApprovalParts } from "../../target/approvals-package/dist/parts.js";
 import { leave, ORDER, parties, requestOn } from "../support/approval_parties.mjs";
@@ -18,6 +20,8 @@ import { texts } from "../support/machine.mjs";
 import { until } from "../support/until.mjs";
 
 const { program, device } = parties();
+
+const HOUR_MS = 3_600_000;
 
 /** Each addressee's state, or the reason why it waits. */
 const statesOf = async (asker, key = ORDER.key) =>
@@ -146,4 +150,39 @@ test("a reply that can never be sent is reported once, and leaves the outbox", a
   await asker.block(blocked.address);
   await reply(asker, blocked, "thanks");
   assert.deepEqual([codes, await asker.values.list("delivery/entries/")], [["blocked"], []]);
+});
+
+/**
+ * Keeps `now` as it is just after the local clock was set ahead. With the real jump, the first timer would notice it and measure again, and
+ * so hide from the test which code takes the estimate.
+ */
+const estimateAhead = (t, endpoint, hours) => t.mock.method(endpoint, "now", () => Date.now() + hours * HOUR_MS);
+
+test("no post of an approval is dated by the estimate after a jump of the clock", async (t) => {
+  const shop = await program(t, "hasty");
+  const laptop = await device(t, "hedy");
+  for (const endpoint of [shop, laptop]) estimateAhead(t, endpoint, 2);
+  const posts = (count) =>
+    until(`${count} posts`, async () => {
+      const { entries } = await laptop.history(shop.address);
+      return entries.length === count && entries;
+    });
+  const request = requestOn(laptop, shop);
+  await posts(1);
+  const asked = requestApproval(shop, laptop.user, ORDER);
+  await (await request).approve();
+  await asked;
+  const parts = approvalPartsOf(shop);
+  await sendReply(parts, await parts.sentRequests.get(ORDER.key), "Ordered");
+  // The hello, the request, the decision, the outcome and the reply.
+  const hoursAhead = ({ content }) => Math.round(Math.abs(readContent(content).context.at - Date.now()) / HOUR_MS);
+  assert.deepEqual((await posts(5)).map(hoursAhead), [0, 0, 0, 0, 0]);
+});
+
+test("the outbox drops no open request by the estimate after a jump of the clock", async (t) => {
+  const shop = await program(t, "leaping");
+  estimateAhead(t, shop, 365 * 24);
+  await submitApproval(shop, "user:lea", ORDER);
+  assert.equal((await shop.values.list("delivery/entries/")).length, 1);
+  assert.equal((await requestOn(await device(t, "lea"), shop)).key, ORDER.key);
 });

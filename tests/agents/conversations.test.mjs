@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import path from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { Endpoint, readContent, withContext } from "../../target/client-package/dist/node.js";
+import { Shown } from "../../target/agent-package/dist/shown.js";
 import {
   addressWith,
   conversation,
@@ -460,6 +461,16 @@ test("a post has the deployment's time, whenever the local clock is set, and in 
       assert.equal(Math.round(Math.abs(at - now()) / HOUR_MS), 0, `${hours} hours ahead`);
     }
   }
+});
+
+test("a post of `conclave-agent` has the deployment's time just after the local clock was set ahead", async (t) => {
+  const { address } = await open("punctual");
+  const author = await open("early");
+  await author.send(address, "hello");
+  const { now } = Date;
+  t.mock.method(Date, "now", () => now() + 2 * HOUR_MS);
+  const { context } = readContent(await new Shown().withContext(author, address, [{ type: "text", text: "again" }]));
+  assert.equal(Math.round(Math.abs(context.at - now()) / HOUR_MS), 0);
 });
 
 test("a reply that was written after the last row gives a green export, whose lines are the rows", async () => {

@@ -20,7 +20,7 @@ try {
     [courier, "We can collect them on the 27th and deliver on the 28th."],
     [buyer, "Agreed. Please go ahead."],
   ]) {
-    await author.send(GROUP, withContext(text, { at: author.now(), after }));
+    await author.send(GROUP, withContext(text, { at: await author.checkedNow(), after }));
     after = (await author.history(GROUP)).entries.at(-1).hash;
   }
   const file = await buyer.export(GROUP, { confirm: true });

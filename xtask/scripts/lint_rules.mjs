@@ -2,6 +2,7 @@
 
 import { noPackedDeclaration } from "./no_packed_declaration.mjs";
 import { noSilentCatch } from "./no_silent_catch.mjs";
+import { noUncheckedTime } from "./no_unchecked_time.mjs";
 import { pureImports } from "./pure_imports.mjs";
 
 export default {
@@ -9,6 +10,7 @@ export default {
   rules: {
     "no-packed-declaration": noPackedDeclaration,
     "no-silent-catch": noSilentCatch,
+    "no-unchecked-time": noUncheckedTime,
     "pure-imports": pureImports,
   },
 };

@@ -110,3 +110,22 @@ test("the lint lets a rule take only those names from the client that are rules 
   ];
   assertRefuses("pure-imports", { accepted, refused }, "rules");
 });
+
+test("the lint refuses an endpoint's estimate of the time, unless a comment gives the reason", () => {
+  assertRefuses("no-unchecked-time", {
+    accepted: [
+      "sign(await endpoint.checkedNow());",
+      "wait(endpoint.clock.now());",
+      "const { clock } = endpoint;",
+      "// Estimate: it is only shown.\nshow({\nat: endpoint.now() });",
+    ],
+    refused: [
+      "sign(endpoint.now());",
+      "sign(parts.endpoint?.now());",
+      "class A { #endpoint; b() { sign(this.#endpoint.now()); } }",
+      "const { clock, now } = endpoint;",
+      "// Estimate: of another statement.\nprepare();\nsign(endpoint.now());",
+      "// Estimate:\nsign(endpoint.now());",
+    ],
+  });
+});

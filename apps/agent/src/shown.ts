@@ -48,7 +48,8 @@ export class Shown {
 
   /** Returns a new post's content with its context. */
   async withContext(endpoint: Endpoint, to: Address, content: Content): Promise<Content> {
-    return withContext(content, { at: endpoint.now(), after: await this.#last(endpoint, to) });
+    const after = await this.#last(endpoint, to);
+    return withContext(content, { at: await endpoint.checkedNow(), after });
   }
 
   /** The hash of the last post that was handed out in a conversation; `null` if none is known. */

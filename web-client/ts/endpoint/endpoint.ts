@@ -79,9 +79,12 @@ export class Endpoint extends EndpointBase {
    * Later calls reject with the class, code and message of that failure.
    */
   readonly closed: Promise<ConclaveError | undefined>;
-  /** Returns the time for {@link withContext}, in milliseconds since the epoch. Once connected, it follows the deployment's clock. */
+  /** Like {@link checkedNow}, for a time that is only shown. It cannot wait, so it is ahead for a moment if the local clock is set ahead. */
   readonly now: () => number;
-  /** @internal */
+  /**
+   * Resolves with the time for {@link withContext}, in milliseconds since the epoch. Once connected, it follows the deployment's clock.
+   * If the local clock has jumped or the device has slept, it first asks the deployment, for two seconds at most. It never rejects.
+   */
   readonly checkedNow: () => Promise<number>;
   /** @internal */
   readonly clock = new Clock();

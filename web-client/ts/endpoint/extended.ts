@@ -19,8 +19,6 @@ export type ExtendedEndpoint = Endpoint & EndpointInternals;
 export interface EndpointInternals {
   /** Take the local time and all timers from it, so that a simulation can replace them. */
   readonly clock: Clock;
-  /** Like `now`, for a time that is signed or that ends something. If the local clock has jumped, it first asks the deployment. */
-  readonly checkedNow: () => Promise<number>;
   readonly limits: Limits;
   readonly log: Log;
   readonly values: IndexedValues;

@@ -160,7 +160,8 @@ export class Playground {
 
 /** Sends a scripted post, which answers the post with the hash `after`. A post that is recorded but must wait is no failure. */
 async function say(endpoint: Endpoint, address: Address, text: string, after: string | null): Promise<void> {
-  await endpoint.send(address, withContext(text, { at: endpoint.now(), after })).catch((failure: unknown) => {
+  const at = await endpoint.checkedNow();
+  await endpoint.send(address, withContext(text, { at, after })).catch((failure: unknown) => {
     if (!(failure instanceof ConclaveError && failure.code === "delivery-pending")) throw failure;
   });
 }

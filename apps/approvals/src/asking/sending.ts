@@ -48,7 +48,7 @@ export async function sendOutcome(parts: SendingParts, stored: Stored): Promise<
   const { key: approval, to: addressees } = asked.request.statement.payload;
   await Promise.all(addressees.map((to) => outbox.remove(to, "request", postKey("request", asked))));
   // After its deadline, a device shows the request as expired. The outcome may still say that it was approved.
-  const until = Math.max(deadlineOf(asked.request), endpoint.now()) + KEEP_MS;
+  const until = Math.max(deadlineOf(asked.request), await endpoint.checkedNow()) + KEEP_MS;
   return sendToRecipients(parts, stored, {
     key: postKey("outcome", asked),
     payload: { kind: "outcome", approval },
@@ -63,7 +63,7 @@ export async function sendOutcome(parts: SendingParts, stored: Stored): Promise<
  */
 export async function sendReply(parts: SendingParts, asked: Asked, reply: string | Content): Promise<void> {
   const { endpoint, sentRequests } = parts;
-  const at = endpoint.now();
+  const at = await endpoint.checkedNow();
   const content = parseContent(withContext(reply, { at, after: null }));
   const recipients = await sentRequests.recipientsOf(asked);
   const after = Object.fromEntries(recipients.map(({ device, heard }) => [device, heard]));
@@ -92,9 +92,9 @@ export function statementSource(
   willAnswer: (device: AgentAddress) => Promise<void>,
 ): StatementSource {
   return async ({ to, payload: { kind, approval: key } }, device, payer) => {
+    const context = { at: await endpoint.checkedNow(), after: null };
     const asked = await sentRequests.get(key);
     const { request, files, ending } = asked;
-    const context = { at: endpoint.now(), after: null };
     const ids = idsOf(asked);
     if (ending !== undefined) {
       const statements = [ending.outcome, ...ending.decisions].map(({ statement }) => statement);

@@ -17,6 +17,7 @@ import type { ReceiptKeeper } from "./receipt_keeper.js";
 import {
   type Asked,
   belongsTo,
+  handingOver,
   INDEX,
   indexesOfAsked,
   indexesOfRecipient,
@@ -177,7 +178,8 @@ export class SentRequests {
 
   /** Pass as `open` the keys of the requests that are being created and not stored yet. */
   async #requireRoom({ index, max, subject }: OpenLimit, open: Set<string>): Promise<void> {
-    for await (const { target } of scan(this.#endpoint, index, sortable(this.#endpoint.now()))) open.add(target);
+    const now = await this.#endpoint.checkedNow();
+    for await (const { target } of scan(this.#endpoint, index, sortable(now))) open.add(target);
     if (open.size < max) return;
     const message = `${subject} ${max} open requests: wait until one ends, or withdraw one`;
     throw new ConclaveError("resource-exhausted", message, { retryable: true });
@@ -202,6 +204,16 @@ export class SentRequests {
    */
   async change(key: string, change: (asked: Asked) => Asked): Promise<Asked> {
     return (await this.#asked.change(key, (asked) => asked && change(asked))) ?? this.get(key);
+  }
+
+  /**
+   * Counts an attempt to hand an approval's result over, and sets the time of the next.
+   *
+   * @throws `not-found`
+   */
+  async countHandOver(key: string): Promise<void> {
+    const now = await this.#endpoint.checkedNow();
+    await this.change(key, (asked) => handingOver(asked, now));
   }
 
   /** Deletes an approval that the receipt store has. Its record goes last, so a crash leaves it to be deleted again. */

@@ -65,6 +65,7 @@ export class Greeter {
     const endpoint = this.#endpoint;
     this.#cancelLook?.();
     if (this.#isStopped || endpoint.state.connection.isRetired) return;
+    // Estimate: it only sets a timer.
     const { delayMs, isOverdue } = nextLook(endpoint.now() - openedAt, looks);
     this.#cancelLook = endpoint.clock.startTimer(() => this.greet(isOverdue ? looks + 1 : 1), delayMs);
   }
@@ -73,11 +74,12 @@ export class Greeter {
     const endpoint = this.#endpoint;
     // The hello must follow this report. Otherwise the asker's lookup could still find this device idle.
     const devices = await endpoint.userRegistry.reportedOpen(this.#signal);
-    const openedAt = devices.find(({ agent }) => agent === endpoint.address)?.openedAt ?? endpoint.now();
+    const now = await endpoint.checkedNow();
+    const openedAt = devices.find(({ agent }) => agent === endpoint.address)?.openedAt ?? now;
     this.#lookAgain(openedAt, looks);
     if (!needsHello(openedAt, await endpoint.values.get<number>(GREETED + asker), devices)) return;
     // All tabs get the same `openedAt`, so they post one hello.
-    const { postId } = await this.#writer.writeOnce(asker, `approvals hello ${openedAt}`, helloContent(endpoint.now()));
+    const { postId } = await this.#writer.writeOnce(asker, `approvals hello ${openedAt}`, helloContent(now));
     this.#hellos.set(asker, postId);
     await endpoint.values.put(GREETED + asker, openedAt);
   }

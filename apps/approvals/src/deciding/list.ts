@@ -262,6 +262,7 @@ export class ApprovalList {
 
   /** Reads the open requests and the latest ended ones. Returns whether there are more. */
   async #readItems(isListed: (asker: string) => boolean): Promise<boolean> {
+    // Estimate: it only chooses what is shown.
     const now = this.#endpoint.now();
     const names = new Set<string>();
     let ended = 0;
@@ -316,9 +317,11 @@ export class ApprovalList {
   /** An open request changes by itself when it becomes ready, and when it expires. */
   #refreshWhenDue(requests: readonly Approval[], pollMs: number): void {
     this.#cancelTimer?.();
+    // Estimate: it only sets a timer.
+    const now = this.#endpoint.now();
     let waitMs = pollMs;
     for (const { id, status, isReady, expiresAt } of requests) {
-      if (status === "open") waitMs = Math.min(waitMs, expiresAt - this.#endpoint.now());
+      if (status === "open") waitMs = Math.min(waitMs, expiresAt - now);
       if (status === "open" && !isReady)
         waitMs = Math.min(waitMs, this.#readyAt(id) - this.#endpoint.clock.monotonic());
     }

@@ -206,9 +206,10 @@ export class ReceivedRequests {
 
   /** Yields the name of each request whose end is still to come. This device may have decided some of them. */
   async *openNames(): AsyncGenerator<string, undefined> {
+    const now = await this.#endpoint.checkedNow();
     for await (const entry of scan(this.#endpoint, RECEIVED_INDEX.byEnd)) {
       // The index has the latest end first, so all further requests have ended too.
-      if (END_OF_TIME - timeIn(entry) < this.#endpoint.now()) return;
+      if (END_OF_TIME - timeIn(entry) < now) return;
       yield entry.target;
     }
   }
@@ -216,6 +217,7 @@ export class ReceivedRequests {
   circumstances(): Circumstances {
     const { connection, posts } = this.#endpoint.state;
     const unsent = new Set(posts.flatMap(({ stage, postId }) => (stage === "recorded" ? [postId] : [])));
+    // Estimate: a page shows the status. `untilSent` and `decide` check the time before they act on it.
     return { now: this.#endpoint.now(), isRetired: connection.isRetired === true, unsent };
   }
 
@@ -229,7 +231,7 @@ export class ReceivedRequests {
     const endpoint = this.#endpoint;
     const { asker, id, own, delivered } = received;
     const content = approvalContent([own.decision.statement], [], {
-      at: endpoint.now(),
+      at: await endpoint.checkedNow(),
       after: delivered?.post ?? null,
     });
     const { postId } = await this.#writer.writeOnce(asker, `decision-${id}`, content);

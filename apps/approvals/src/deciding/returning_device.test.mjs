@@ -73,6 +73,7 @@ test("a hello waits until the Registry knows that the device is open, and the ru
     address: "agent:laptop",
     user: "user:dana",
     now: () => 7,
+    checkedNow: async () => 7,
     state: { connection: ONLINE },
     clock: { startTimer: (_, delayMs) => void delays.push(delayMs) },
     userRegistry: { reportedOpen: () => report.promise },

@@ -184,7 +184,7 @@ export class DeviceQueue {
     const { key, payload } = entry;
     const post =
       payload.kind === "message"
-        ? { content: contentFor(payload, device, endpoint.now()), ids: { message: key } }
+        ? { content: contentFor(payload, device, await endpoint.checkedNow()), ids: { message: key } }
         : await this.#parts.statements({ ...entry, payload }, device, payer);
     if (post === undefined) return false;
     const { postId } = await endpoint.clock.withDeadline(POST_LIMIT, undefined, (signal) =>

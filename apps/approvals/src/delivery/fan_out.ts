@@ -60,7 +60,7 @@ export class FanOut {
     const unassigned = (await store.unsettledIn(mailbox.box)).filter(({ stage }) => stage === "unassigned");
     if (unassigned.length === 0 && (await store.someEntryIn(mailbox.box)) === undefined) return undefined;
     // Also without a new request, the list is refreshed after a failed lookup, and once a day (the *review*).
-    const isReview = hasFailed(mailbox) || isReviewDue(mailbox, this.#endpoint.now());
+    const isReview = hasFailed(mailbox) || isReviewDue(mailbox, await this.#endpoint.checkedNow());
     const times = [
       since,
       ...unassigned.map(({ order }) => order),
@@ -70,7 +70,7 @@ export class FanOut {
       ? await this.#lookUp(to, mailbox, { since: Math.max(...times), heard })
       : { devices: [to] };
 
-    const now = this.#endpoint.now();
+    const now = await this.#endpoint.checkedNow();
     const hasJoined = joinedIn(answer, mailbox).length > 0;
     // First, so that a crash leaves no chosen device without its entries.
     if (hasJoined || (hasFailed(mailbox) && !hasFailed(answer)) || isReviewDue(mailbox, now))

@@ -242,10 +242,11 @@ export class Outbox {
   /** `target` names a mailbox, or an entry that has had no attempt. An earlier target's work may have served it already. */
   async #runDue(target: string): Promise<void> {
     const { entries, mailboxes } = this.#store;
-    const { clock, now } = this.#endpoint;
+    const { clock } = this.#endpoint;
     const [entry, mailbox] = await Promise.all([entries.find(target), mailboxes.find(target)]);
     if (entry !== undefined && entry.stage !== "settled") await this.#inBackground(this.#deliver(entry.to, STORED));
-    if (mailbox !== undefined && Math.min(mailbox.retry?.at ?? Infinity, mailbox.reviewAt ?? Infinity) <= now())
+    const now = await this.#endpoint.checkedNow();
+    if (mailbox !== undefined && Math.min(mailbox.retry?.at ?? Infinity, mailbox.reviewAt ?? Infinity) <= now)
       await this.#inBackground(this.#deliver(mailbox.to, { since: clock.now(), heard: [] }));
   }
 

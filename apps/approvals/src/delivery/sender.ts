@@ -66,9 +66,10 @@ export class Sender {
   }
 
   async #record(mailbox: Mailbox, results: DeviceResult[]): Promise<Mailbox | undefined> {
+    const now = await this.#endpoint.checkedNow();
     const has = await this.#store.contentsOf(mailbox.box);
     const isOnline = this.#endpoint.state.connection.state === "online";
-    const attempt = { results, has, isOnline, now: this.#endpoint.now() };
+    const attempt = { results, has, isOnline, now };
     return this.#store.changeMailbox(mailbox, (stored) => withAttempt(stored, attempt));
   }
 

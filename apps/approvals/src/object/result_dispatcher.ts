@@ -16,7 +16,7 @@ import {
   type WorkQueue,
 } from "@conclave/client/extension";
 import { type ApprovalResult, resultOf } from "../asking/result.js";
-import { type Asked, belongsTo, idsOf, handingOver, INDEX, partyAt } from "../asking/rules/asked.js";
+import { type Asked, belongsTo, idsOf, INDEX, partyAt } from "../asking/rules/asked.js";
 import { sendReply } from "../asking/sending.js";
 import { APPROVAL_LIMITS } from "../delivery/rules/limits.js";
 import type { ApprovalParts } from "../parts.js";
@@ -90,7 +90,7 @@ export class ResultDispatcher implements WorkQueue {
   async dueAt(): Promise<number> {
     const { endpoint, outbox } = this.#parts;
     const times = [firstTime(endpoint, INDEX.due), firstTime(endpoint, INDEX.handOver), outbox.dueAt()];
-    const waitMs = Math.min(...(await Promise.all(times))) - endpoint.now();
+    const waitMs = Math.min(...(await Promise.all(times))) - (await endpoint.checkedNow());
     return Date.now() + (waitMs < -OVERDUE_WAIT_MS ? OVERDUE_WAIT_MS : waitMs);
   }
 
@@ -108,7 +108,7 @@ export class ResultDispatcher implements WorkQueue {
 
   async #due(without: ReadonlySet<string>): Promise<{ key: string; party: string }[]> {
     const due = [];
-    const now = this.#parts.endpoint.now();
+    const now = await this.#parts.endpoint.checkedNow();
     for await (const entry of scan(this.#parts.endpoint, INDEX.handOver)) {
       if (timeIn(entry) > now || due.length === DUE_MAX) break;
       if (!without.has(entry.target)) due.push({ key: entry.target, party: partyAt(entry.sortKey) });
@@ -124,15 +124,14 @@ export class ResultDispatcher implements WorkQueue {
     if (!isHandedOver(stage) && belongsTo(asked, "app")) await this.#callApp(key, asked);
     await this.#kept.handedOver(this.#parts, asked);
     // The reconciler has yet to give the outbox the outcome. So the approval's records stay, and a later attempt deletes them.
-    if (asked.pass !== undefined)
-      await this.#parts.sentRequests.change(key, (stored) => handingOver(stored, this.#parts.endpoint.now()));
+    if (asked.pass !== undefined) await this.#parts.sentRequests.countHandOver(key);
   }
 
   async #callApp(key: string, asked: Asked): Promise<void> {
     const { endpoint } = this.#parts;
     const result = resultOf(this.#kept, asked, asked.handOver?.attempts !== 0) as ApprovalResult;
     const reply = await this.#runExclusive(async () => {
-      await this.#parts.sentRequests.change(key, (stored) => handingOver(stored, endpoint.now()));
+      await this.#parts.sentRequests.countHandOver(key);
       endpoint.log.debug("onApproval called", idsOf(asked));
       return withTimeout(endpoint.clock, "onApproval", () => this.#handlers.onApproval(result));
     });

@@ -14,7 +14,7 @@ import { findAs } from "../asking/owned_requests.js";
 import type { ReceiptKeeper, ApprovalListing } from "../asking/receipt_keeper.js";
 import { type AskedApproval, resultOf, termsOf } from "../asking/result.js";
 import type { AddresseeState } from "../asking/rules/addressee.js";
-import { type Asked, belongsTo, handingOver, idsOf } from "../asking/rules/asked.js";
+import { type Asked, belongsTo, idsOf } from "../asking/rules/asked.js";
 import { addresseesOf } from "../asking/sending.js";
 import { conflict, parseKey } from "../asking/subject.js";
 import { requireOwner } from "../asking/terms.js";
@@ -189,14 +189,14 @@ export class KeptApprovals implements ReceiptKeeper {
    * plain `AgentObject`. Safe to repeat.
    */
   async adoptAll(parts: ApprovalParts): Promise<void> {
-    const { endpoint, sentRequests } = parts;
+    const { sentRequests } = parts;
     for await (const asked of sentRequests.all()) {
       const { key } = idsOf(asked);
       this.#ensureRow(asked);
       await this.writeReceipt(parts, asked);
       if (asked.ending === undefined || asked.handOver !== undefined) continue;
       await this.handedOver(parts, asked);
-      if (asked.pass !== undefined) await sentRequests.change(key, (stored) => handingOver(stored, endpoint.now()));
+      if (asked.pass !== undefined) await sentRequests.countHandOver(key);
     }
   }
 

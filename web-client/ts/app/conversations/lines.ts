@@ -118,6 +118,7 @@ class Line {
     const reading = await this.#timeline
       .read("newest")
       .catch(endpoint.log.onFailure("reading a conversation", { conversation: address }));
+    // Estimate: it only chooses what is shown.
     const last = reading && lastOf(reading.rows, endpoint.now());
     if (reading !== undefined) await this.#place(reading, last);
     const members = reading?.members ?? (await people.membersOf(address));
@@ -135,6 +136,7 @@ class Line {
   /** Computes the line's position, and stores it if it has changed. */
   async #place({ rows, total }: Reading, last: Row | undefined): Promise<void> {
     const { endpoint } = this.#services;
+    // Estimate: it only orders the list, which must not wait for the deployment.
     const after = (before: Latest | undefined) => latestAfter(before, last, total, endpoint.now());
     const latest = after(this.#latest);
     const isChanged = latest.hash !== (this.#latest?.hash ?? null) || latest.posts !== (this.#latest?.posts ?? 0);

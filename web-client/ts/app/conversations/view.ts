@@ -227,6 +227,7 @@ export class View implements ConversationView {
     const { stalls, recoveries } = endpoint.state;
     const waits = [...stalls, ...recoveries].filter(({ address }) => address === this.address);
     const missing = waits.flatMap((event) => event.waits?.missing ?? []);
+    // Estimate: it only chooses what is shown.
     const { awaited, changesInMs } = waitOf({ own: endpoint.address, members, pending, missing, now: endpoint.now() });
     const awaitsDevice = members.some(({ agent, user }) => user !== undefined && awaited.includes(agent));
     const delayMs = Math.min(changesInMs, this.#roster.nextLookupInMs(awaitsDevice));

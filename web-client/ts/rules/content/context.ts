@@ -17,7 +17,8 @@ const checkNames = /* @__PURE__ */ optionCheck<PostContext>({ at: true, after: t
  *
  * @example
  * ```ts
- * await bob.send(message.address, withContext("Yes, I agree", { at: bob.now(), after: message.hash }));
+ * const at = await bob.checkedNow();
+ * await bob.send(message.address, withContext("Yes, I agree", { at, after: message.hash }));
  * ```
  *
  * @throws {@link ConclaveError} `content-invalid` if `at` is not a time, or `after` or `replyTo` is not a post's `hash`.
