@@ -12,6 +12,7 @@ import { watch } from "../support/browser.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
 import { ann, NAMED_QUOTE, QUOTE, receiptOf, registry, TEXT } from "../support/receipts.mjs";
 import { inBrowser } from "../support/suite.mjs";
+import { until } from "../support/until.mjs";
 
 const read = (file) => fs.readFileSync(new URL(`../../${file}`, import.meta.url), "utf8");
 const sample = read("www/verify/sample.jsonl");
@@ -206,12 +207,21 @@ describe("the page that checks a history", () => {
     await ben.send(ann.address, withContext("Yes", { at: ben.now(), after: hash }));
     const bens = await upload("ben.jsonl", await ben.export(ann.address));
     await ben.send(ann.address, withContext("They will be a month late", { at: ben.now(), after: hash }));
+    await until("Ann to have the post", async () => (await ann.history(ben.address)).total === 3);
     const anns = await upload("ann.jsonl", await ann.export(ben.address, { confirm: true }));
 
     const page = await open();
     const compared = (kind, hasText) => page.locator(`[data-comparison="${kind}"]:focus`, { hasText }).waitFor();
-    await page.getByTestId("file").setInputFiles([bens, anns]);
-    await compared("longer", /File 2 is longer by 1 message.*anybody could have made both/);
+    // A file that no message names changes both verdicts, and must not hide that the server is not checked.
+    const stray = await upload("offer.txt", new Blob(["an offer"]));
+    for (const files of [
+      [bens, anns, stray],
+      [bens, anns],
+    ]) {
+      await page.getByTestId("file").setInputFiles(files);
+      await page.locator(`[data-verdict="${files.includes(stray) ? "wrong-file" : "intact"}"]`).waitFor();
+      await compared("longer", /File 2 is longer by 1 message.*anybody could have made both/);
+    }
     await enterKey(page, await fingerprintOf(await ann.registryKey()));
     await page.locator('[data-verdict="verified"]', { hasText: "These 3 messages" }).waitFor();
     assert.deepEqual(await page.locator("#only-2 blockquote").allTextContents(), ["They will be a month late"]);

@@ -7,7 +7,7 @@ import { SAMPLES, verifierModule } from "./embedded.js";
 import { postsView } from "./posts.js";
 import { quotationsView } from "./receipt.js";
 import { comparedPostsView, comparisonView, type TwoExports } from "./two_files.js";
-import { detailsView, findingsView, limitsView, verdictView } from "./views.js";
+import { detailsView, findingsView, isServerChecked, limitsView, verdictView } from "./views.js";
 
 const picker = byId("file") as HTMLInputElement;
 const attachedPicker = byId("attached-files") as HTMLInputElement;
@@ -97,8 +97,8 @@ function show(
   byId("outcome").replaceChildren(...outcome);
   byId("contents").replaceChildren(...findings, ...limitsView(report), detailsView(file, report));
   // A form is in the way once it has done its job.
-  const isCompared = report.findings.some(({ topic, support }) => topic === "server" && support === "full");
-  byId("compare").hidden = isCompared || (report.verdict === "failed" && !needsKey && keyField.value === "");
+  byId("compare").hidden =
+    isServerChecked(report) || (report.verdict === "failed" && !needsKey && keyField.value === "");
   byId("compare-title").textContent = needsKey ? "Enter the server's key" : "Compare the server's fingerprint";
   byId("key-label").textContent = needsKey
     ? 'Paste the whole key. It starts with {"crv":'

@@ -3,7 +3,7 @@ import type { Report } from "@conclave/client/verify";
 import { element } from "../shared/dom.js";
 import type { Comparison } from "./comparison.js";
 import { postsView } from "./posts.js";
-import { untrusted } from "./views.js";
+import { isServerChecked, untrusted } from "./views.js";
 
 /** A file with its report. */
 export interface CheckedExport {
@@ -24,7 +24,7 @@ const TONES: Record<Comparison["kind"], string> = {
 };
 
 export function comparisonView(both: TwoExports, { kind, headline, summary, notes }: Comparison): HTMLElement {
-  const isUnchecked = kind !== "unrelated" && both.some(({ report }) => report.verdict === "intact");
+  const isUnchecked = kind !== "unrelated" && !both.every(({ report }) => isServerChecked(report));
   return element(
     "section",
     {

@@ -18,6 +18,10 @@ const TONES: Record<ReceiptReport["verdict"], string> = {
 /** Shows a file's name, which a stranger chose. */
 export const untrusted = (text: string): HTMLElement => element("bdi", {}, markHidden(text));
 
+/** Whether the file is from the server whose key the reader gave. The verdict does not tell, because a wrong attached file comes first. */
+export const isServerChecked = ({ findings }: Report | ReceiptReport): boolean =>
+  findings.some(({ topic, support }) => topic === "server" && support === "full");
+
 const ADVICE = "Ask the sender for the original file, or ask another member to export the conversation.";
 const CONDITION = "These answers count only if the file comes from the right server.";
 
