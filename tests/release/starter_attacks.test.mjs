@@ -13,6 +13,8 @@ import { until } from "../support/until.mjs";
 import { Starter, cookieOf } from "./starter_fixture.mjs";
 
 const skip = process.platform !== "linux" && "needs several loopback addresses";
+/** The health streams that a process serves, without its reserve. */
+const WATCH_SLOTS = 256;
 const machine = new UserMachine();
 const starter = new Starter(machine);
 let device;
@@ -62,6 +64,8 @@ test("three logins that begin 81 uploads and send 16 KB stop nobody", async (t) 
 });
 
 test("strangers that open all the health streams they can take nothing from a user", { skip }, async (t) => {
-  t.diagnostic(`${await watchHealth.attack({ url: starter.url, cut: t.signal })} streams are open`);
+  const open = await watchHealth.attack({ url: starter.url, cut: t.signal });
+  t.diagnostic(`${open} streams are open`);
   await assertServed(t);
+  assert.ok(open >= WATCH_SLOTS, "the attack has taken every slot");
 });

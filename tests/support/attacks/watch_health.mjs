@@ -27,7 +27,7 @@ export async function attack({ url, cut }) {
         "response",
       );
       response.on("error", () => {}).resume();
-      if (response.headers["grpc-status"]) return;
+      if (response.statusCode !== 200 || response.headers["grpc-status"]) return;
     }
   };
   for (let host = 2; host < 2 + ADDRESSES; host += 1)
