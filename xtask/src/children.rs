@@ -167,27 +167,33 @@ pub(crate) fn run(what: &str, command: &mut Command) -> anyhow::Result<()> {
 
 /// Runs `command` to completion and returns its exit status. Fails if it cannot start.
 pub(crate) fn finish(what: &str, command: &mut Command) -> anyhow::Result<ExitStatus> {
-    finish_within(what, command, Duration::MAX)
+    finish_unless_stalled(what, command, Duration::MAX, || 0)
 }
 
-/// As [`finish`], but kills the command and fails once it has run for `limit`.
-pub(crate) fn finish_within(
+/// As [`finish`], but kills the command and fails once its `progress` has not changed for `limit`.
+pub(crate) fn finish_unless_stalled(
     what: &str,
     command: &mut Command,
     limit: Duration,
+    mut progress: impl FnMut() -> u64,
 ) -> anyhow::Result<ExitStatus> {
     let mut child = start(command).with_context(|| format!("{what} failed"))?;
-    let began = Instant::now();
-    let mut said = began;
+    let mut said = Instant::now();
+    let (mut reached, mut moved) = (0, said);
     loop {
         if let Some(status) = child.try_wait().with_context(|| format!("waiting for {what}"))? {
             return Ok(status);
         }
-        anyhow::ensure!(
-            began.elapsed() < limit,
-            "{what} did not end within {} s",
-            limit.as_secs()
-        );
+        let now_reached = progress();
+        if now_reached == reached {
+            anyhow::ensure!(
+                moved.elapsed() < limit,
+                "{what} made no progress for {} s",
+                limit.as_secs()
+            );
+        } else {
+            (reached, moved) = (now_reached, Instant::now());
+        }
         if said.elapsed() >= STILL_RUNNING {
             said = Instant::now();
             crate::progress::step(format_args!("still running: {what}"));
@@ -221,10 +227,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_command_that_hangs_fails_at_its_limit() {
-        let error =
-            finish_within("a sleeper", Command::new("sleep").arg("600"), Duration::ZERO).expect_err("no end");
-        assert_eq!(error.to_string(), "a sleeper did not end within 0 s");
+    fn a_command_fails_at_its_limit_only_when_it_has_stopped_making_progress() {
+        let mut looks = 0;
+        let progress = || {
+            looks += 1;
+            looks.min(3)
+        };
+        let mut sleeper = Command::new("sleep");
+        let error = finish_unless_stalled("a sleeper", sleeper.arg("600"), Duration::ZERO, progress);
+        assert_eq!(
+            error.expect_err("no end").to_string(),
+            "a sleeper made no progress for 0 s"
+        );
+        assert_eq!(looks, 4);
     }
 
     #[test]

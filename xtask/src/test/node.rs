@@ -21,8 +21,9 @@ use crate::{children, workspace::Workspace};
 /// How long one test may take before it counts as hung. The [`Scale`] multiplies this limit and the next two.
 const TEST_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// How long a file may take. A failed test can leave a timer or a process behind, and its file then never ends.
-const FILE_TIMEOUT: Duration = Duration::from_secs(600);
+/// How long a file may go on without finishing a test. A failed test can leave a timer or a process behind, and its file then
+/// never ends. A limit on the whole file would also end a long one on a slow machine.
+const STALL_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Both limits for a background file, which may have to wait until all others have ended.
 const BACKGROUND_TIMEOUT: Duration = Duration::from_secs(3600);
@@ -102,9 +103,9 @@ fn run_file(
     let limits = if file.queue() == Queue::Background {
         [BACKGROUND_TIMEOUT; 2]
     } else {
-        [TEST_TIMEOUT, FILE_TIMEOUT]
+        [TEST_TIMEOUT, STALL_TIMEOUT]
     };
-    let [test_timeout, file_timeout] = limits.map(|limit| scale.of(limit));
+    let [test_timeout, stall_timeout] = limits.map(|limit| scale.of(limit));
     let mut node = ready.node();
     // The tests start hundreds of Node processes. With this cache, wrangler and Playwright load a third faster.
     node.env(
@@ -125,7 +126,8 @@ fn run_file(
     }
     node.arg(file.path());
     node.stdout(output.try_clone()?).stderr(output);
-    let status = children::finish_within(&file.path(), &mut node, file_timeout);
+    let reported_bytes = || fs::metadata(&report).map_or(0, |metadata| metadata.len());
+    let status = children::finish_unless_stalled(&file.path(), &mut node, stall_timeout, reported_bytes);
     let log = String::from_utf8_lossy(&fs::read(log)?).into_owned();
     eprint!("{log}");
     let mut outcome = Outcome::of_tap(file.name(), &fs::read_to_string(report)?);
@@ -133,7 +135,7 @@ fn run_file(
         // Its times are mostly waiting, and would fill the list of the slowest tests.
         outcome.tests.clear();
     }
-    Ok(outcome.explained_by(&log).ended(status?.success()))
+    Ok(outcome.ended_with(&log, status))
 }
 
 /// Escapes `text` for a regular expression.

@@ -1,6 +1,6 @@
 //! The result of one step, and how it is read from the reports of the test runners.
 
-use std::time::Duration;
+use std::{process::ExitStatus, time::Duration};
 
 use super::counts::Counts;
 
@@ -69,14 +69,25 @@ impl Outcome {
         }
     }
 
-    /// Keeps the start of the list of failures that ends the `log` of Node's test runner.
+    /// Keeps the start of the list of failures that ends the `log` of Node's test runner. A runner that crashed or was killed
+    /// has printed no list, so then it keeps the log's last lines.
     pub(super) fn explained_by(mut self, log: &str) -> Self {
-        let failures = log.split_once("failing tests:").map_or("", |(_, list)| list);
-        let lines = failures.lines().filter(|line| !line.trim().is_empty());
-        for line in lines.take(REASON_LINES_MAX) {
+        let list = log.split_once("failing tests:").map(|(_, list)| list);
+        let lines = list.unwrap_or(log).lines();
+        let lines = Vec::from_iter(lines.filter(|line| !line.trim().is_empty()));
+        let skipped = list.map_or(lines.len().saturating_sub(REASON_LINES_MAX), |_| 0);
+        for line in lines.into_iter().skip(skipped).take(REASON_LINES_MAX) {
             self.reasons.extend(["    ", line, "\n"]);
         }
         self
+    }
+
+    /// Adds how Node's test runner ended. If it had to be killed, the error follows its `log`.
+    pub(super) fn ended_with(self, log: &str, status: anyhow::Result<ExitStatus>) -> Self {
+        match status {
+            Ok(status) => self.explained_by(log).ended(status.success()),
+            Err(error) => self.explained_by(&format!("{log}\n{error:#}")).ended(false),
+        }
     }
 
     /// Counts a failure if the runner failed without reporting one, for example after a crash.
@@ -133,6 +144,14 @@ mod tests {
         let log = "✔ it holds (1.5ms)\n✔ rules/other.test.mjs (90ms)\nℹ tests 3\nℹ pass 2\nℹ fail 1\n";
         let counts = Outcome::of_log(log).counts;
         assert_eq!((counts.passed, counts.failed), (1, 1));
+    }
+
+    #[test]
+    fn a_log_without_a_list_of_failures_is_explained_by_its_end() {
+        let log = format!("{}✖ the last\n\nkilled\n", "✔ an earlier one\n".repeat(30));
+        let reasons = Outcome::default().explained_by(&log).reasons;
+        assert!(reasons.ends_with("    ✖ the last\n    killed\n"));
+        assert_eq!(reasons.lines().count(), REASON_LINES_MAX);
     }
 
     #[test]

@@ -7,8 +7,8 @@ use fs_err as fs;
 use super::{node::literal_pattern, outcome::Outcome};
 use crate::{children, tools::Tools, workspace::Workspace};
 
-/// How long the command may take before it counts as hung. It shares the cores with the builds.
-const TIMEOUT: Duration = Duration::from_secs(1800);
+/// How long the command may print nothing before it counts as hung. It shares the cores with the builds.
+const STALL_TIMEOUT: Duration = Duration::from_secs(1800);
 
 /// Only tests whose name contains `filter` run. Prints the output at the end, so that it does not mix with that of the builds.
 pub(super) fn run(workspace: &Workspace, tools: &Tools, filter: Option<&str>) -> anyhow::Result<Outcome> {
@@ -24,8 +24,9 @@ pub(super) fn run(workspace: &Workspace, tools: &Tools, filter: Option<&str>) ->
         node.env("NODE_OPTIONS", format!("--test-name-pattern=\"{pattern}\""));
     }
     node.stdout(output.try_clone()?).stderr(output);
-    let status = children::finish_within("npm test", &mut node, TIMEOUT);
+    let logged_bytes = || fs::metadata(&log).map_or(0, |metadata| metadata.len());
+    let status = children::finish_unless_stalled("npm test", &mut node, STALL_TIMEOUT, logged_bytes);
     let log = String::from_utf8_lossy(&fs::read(log)?).into_owned();
     eprint!("{log}");
-    Ok(Outcome::of_log(&log).explained_by(&log).ended(status?.success()))
+    Ok(Outcome::of_log(&log).ended_with(&log, status))
 }
