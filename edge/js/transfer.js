@@ -15,12 +15,14 @@ const DISCARD_MS = 10_000;
 const HEAD_MS = 10_000;
 /** The runtime gets a response in pieces of this size, so it asks for more only as fast as the client reads. */
 const PIECE_BYTES = 128 * 1024;
+/** A body of this length is read in one call, which is cheaper than a reader. Its call's lease covers it from the start. */
+const SHORT_BYTES = 4096;
 const FRAME_HEADER_BYTES = 5;
 
 /** The body of a request. */
 export class Upload {
   #request;
-  /** @type {ReadableStreamDefaultReader<Uint8Array> | undefined} */
+  /** `null` if no byte is left for a reader. @type {ReadableStreamDefaultReader<Uint8Array> | null | undefined} */
   #reader;
   /** @type {Uint8Array[]} */
   #pieces = [];
@@ -37,7 +39,7 @@ export class Upload {
 
   /** Reads until the body ends or `bytes` have arrived in all. */
   async #readTo(/** @type {number} */ bytes, keep = true) {
-    this.#reader ??= this.#request.body?.getReader();
+    if (this.#reader === undefined) this.#reader = this.#request.body?.getReader() ?? null;
     while (this.#bytes < bytes) {
       const piece = (await this.#reader?.read())?.value;
       if (!piece) break;
@@ -45,6 +47,16 @@ export class Upload {
       if (keep && piece.length > 0) this.#pieces.push(piece);
     }
     return concatenate(this.#pieces);
+  }
+
+  /** As `#readTo`, but takes an unread body whole if it declares at most `wholeBytesMax`. */
+  async #readWholeOrTo(/** @type {number} */ wholeBytesMax, /** @type {number} */ bytes) {
+    if (this.#reader !== undefined || !((this.length ?? Infinity) <= wholeBytesMax)) return this.#readTo(bytes);
+    this.#reader = null;
+    const whole = new Uint8Array(await this.#request.arrayBuffer());
+    this.#pieces = [whole];
+    this.#bytes = whole.length;
+    return whole;
   }
 
   /** The length of a binary body's first frame, from its header. 0 if the body is shorter, `undefined` after the deadline. */
@@ -72,10 +84,8 @@ export class Upload {
   }
 
   /** The whole body, or at least its first `bytes`. `undefined` after the deadline. */
-  async read(/** @type {number} */ bytes) {
-    const isShort = !this.#reader && (this.length ?? Infinity) <= bytes;
-    const body = isShort ? this.#request.arrayBuffer().then((whole) => new Uint8Array(whole)) : this.#readTo(bytes);
-    return within(TRANSFER_MS, body);
+  read(/** @type {number} */ bytes) {
+    return within(TRANSFER_MS, this.#readWholeOrTo(bytes, bytes));
   }
 
   /** Removes and returns the next 1 to `bytesMax` bytes, or none at the end of the body. `undefined` after the deadline. */
@@ -84,7 +94,7 @@ export class Upload {
       if (this.#bytes >= this.#step.untilBytes)
         this.#step = { untilBytes: this.#bytes + STEP_BYTES, deadlineMs: Date.now() + TRANSFER_MS };
       const leftMs = this.#step.deadlineMs - Date.now();
-      if (leftMs <= 0 || !(await within(leftMs, this.#readTo(this.#bytes + 1)))) return undefined;
+      if (leftMs <= 0 || !(await within(leftMs, this.#readWholeOrTo(SHORT_BYTES, this.#bytes + 1)))) return undefined;
     }
     const piece = this.#pieces.shift() ?? new Uint8Array();
     if (piece.length > bytesMax) this.#pieces.unshift(piece.subarray(bytesMax));

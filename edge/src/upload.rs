@@ -55,7 +55,9 @@ impl RequestBody {
                 "the request is longer than {max_bytes} bytes"
             )));
         }
-        Ok(length + FRAMING_BYTES)
+        // Only a body without a `content-length` can go on behind its frame. The others need no read to find their end.
+        let may_go_on = matches!(self, Self::Upload(upload) if upload.length().is_none());
+        Ok(if may_go_on { length + FRAMING_BYTES } else { length })
     }
 
     /// Reads the whole body, or at least its first `bytes`. No pool counts them.
