@@ -1,10 +1,11 @@
-//! Evicts stalled readers and unfinished transfers, to make room for a call (docs/decisions/0047-who-pays.md).
+//! Evicts readers and unfinished transfers, to make room for a call (docs/decisions/0047-who-pays.md).
 //!
 //! Network buffers hide a reader's progress, so for some seconds a slow reader looks like a stalled one. A caller's own
 //! readers get little patience. Those of other callers get much more, unless they fill half of their caller's quota.
 //!
 //! An upload's progress is visible, so a stalled one gets little patience from anybody. But it is cheap to keep a
-//! transfer moving. So if the pool is still short, the caller that holds most loses one (longest queue drop).
+//! transfer moving, or a stream read. So if the pool is still short, the caller that holds most loses one (longest queue
+//! drop).
 
 use std::{
     cmp::Reverse,
@@ -12,7 +13,7 @@ use std::{
     rc::{Rc, Weak},
 };
 
-use super::{Holder, Lease, Pool, State};
+use super::{Holder, Lease, Pool, SMALL_PART, State};
 
 /// A reader that has taken nothing for this long is *stalled*. It is shorter than the time that a call waits for room.
 const STALLED_NS: u64 = 2_000_000_000;
@@ -28,7 +29,7 @@ pub enum Eviction {
     All,
 }
 
-/// Output that waits for a client to read it, or a [`Transfer`](super::Transfer).
+/// A *reader*, which is a stream or a response that its client takes, or a [`Transfer`](super::Transfer).
 ///
 /// Its methods run during another request, so they must do no I/O and wake no task.
 pub trait Evictable {
@@ -50,9 +51,12 @@ enum Reason {
     Stalled {
         since_ns: u64,
     },
-    /// A transfer of a caller that holds more than the one that needs room would.
+    /// Its caller holds more than the one that needs room would.
     HoldsMore(Reverse<u64>),
 }
+
+/// Something that can be evicted, with the units of its lease.
+type Output = (u64, Rc<dyn Evictable>);
 
 struct Victim {
     reason: Reason,
@@ -68,8 +72,8 @@ impl Lease {
     }
 
     /// As [`Lease::try_resize`], but first evicts as many readers and transfers as it needs: its caller's own before
-    /// those of others, and the longest stalled first. It evicts none if all their memory is not enough, and takes at
-    /// `most` this much from each. A guest evicts only guests.
+    /// those of others, the longest stalled first, and then those of the caller that holds most. It evicts none if all
+    /// their memory is not enough, and takes at `most` this much from each. A guest evicts only guests.
     #[must_use]
     pub fn try_resize_evicting(&mut self, units: u64, spare: u64, most: Eviction, now_ns: u64) -> bool {
         if self.try_resize(units, spare) {
@@ -103,44 +107,30 @@ impl State {
         let has_lasted = |since_ns: u64, duration_ns| now_ns.saturating_sub(since_ns) >= duration_ns;
         let wanted = self.held_by(caller).saturating_add(needed);
         let (mut own, mut others) = (Vec::new(), Vec::new());
-        let mut readers: BTreeMap<&Holder, Vec<Victim>> = BTreeMap::new();
-        for (_, entry) in self.entries.iter().filter(|(other, _)| **other != id) {
-            let may_evict = entry.caller.is_guest || !caller.is_guest;
-            let Some(output) = entry
-                .output
-                .as_ref()
-                .filter(|_| may_evict)
-                .and_then(Weak::upgrade)
-            else {
-                continue;
+        for (holder, outputs) in self.evictable_by(caller, id) {
+            let held = self.held_by(holder);
+            let patience_ns = if holder == caller {
+                STALLED_NS
+            } else {
+                self.patience_ns(&outputs, now_ns)
             };
-            let (begun_ns, held) = (output.transfer_begun_ns(), self.held_by(&entry.caller));
-            let reason = match (output.unread_since_ns(), begun_ns) {
-                (Some(since_ns), _) if has_lasted(since_ns, STALLED_NS) => Reason::Stalled { since_ns },
-                (_, Some(begun_ns)) if has_lasted(begun_ns, STALLED_NS) && held > wanted => {
-                    Reason::HoldsMore(Reverse(held))
-                }
-                _ => continue,
-            };
-            let group = match begun_ns {
-                _ if entry.caller == *caller => &mut own,
-                Some(_) => &mut others,
-                None => readers.entry(&entry.caller).or_default(),
-            };
-            group.push(Victim {
-                reason,
-                units: entry.units,
-                output,
-            });
-        }
-        for mut stalled in readers.into_values() {
-            // A caller that leaves more than half of its quota unread is the cause of the shortage, and gets no patience.
-            if units_of(&stalled) <= self.capacity / Pool::QUOTAS / 2 {
-                stalled.retain(|reader| {
-                    matches!(reader.reason, Reason::Stalled { since_ns } if has_lasted(since_ns, STALLED_FOR_OTHERS_NS))
+            for (units, output) in outputs {
+                let (patience_ns, holds_more) = match output.transfer_begun_ns() {
+                    Some(begun_ns) => (STALLED_NS, held > wanted && has_lasted(begun_ns, STALLED_NS)),
+                    None => (patience_ns, held > wanted && self.is_large(held)),
+                };
+                let reason = match output.unread_since_ns() {
+                    Some(since_ns) if has_lasted(since_ns, patience_ns) => Reason::Stalled { since_ns },
+                    _ if holds_more => Reason::HoldsMore(Reverse(held)),
+                    _ => continue,
+                };
+                let group = if holder == caller { &mut own } else { &mut others };
+                group.push(Victim {
+                    reason,
+                    units,
+                    output,
                 });
             }
-            others.append(&mut stalled);
         }
         if self.room_after(caller, units_of(&own), 0) >= needed {
             others.clear();
@@ -148,9 +138,48 @@ impl State {
             return Default::default();
         }
         [own, others].map(|mut group| {
-            group.sort_by_key(|victim| victim.reason);
+            // The largest first, so that few clients lose anything.
+            group.sort_by_key(|victim| (victim.reason, Reverse(victim.units)));
             group
         })
+    }
+
+    /// All that the lease `id` of `caller` could evict if it had a reason, by its holder.
+    fn evictable_by(&self, caller: &Holder, id: u64) -> BTreeMap<&Holder, Vec<Output>> {
+        let mut outputs: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for (other, entry) in &self.entries {
+            if *other != id
+                && (entry.caller.is_guest || !caller.is_guest)
+                && let Some(output) = entry.output.as_ref().and_then(Weak::upgrade)
+            {
+                outputs
+                    .entry(&entry.caller)
+                    .or_default()
+                    .push((entry.units, output));
+            }
+        }
+        outputs
+    }
+
+    /// How long the readers among one caller's `outputs` may stall before others evict them. A caller that leaves more
+    /// than half of its quota unread is the cause of the shortage, and gets little patience.
+    fn patience_ns(&self, outputs: &[Output], now_ns: u64) -> u64 {
+        let is_stalled = |since_ns| now_ns.saturating_sub(since_ns) >= STALLED_NS;
+        let unread = outputs.iter().filter(|(_, output)| {
+            output.transfer_begun_ns().is_none() && output.unread_since_ns().is_some_and(is_stalled)
+        });
+        if unread.map(|(units, _)| units).sum::<u64>() > self.capacity / Pool::QUOTAS / 2 {
+            STALLED_NS
+        } else {
+            STALLED_FOR_OTHERS_NS
+        }
+    }
+
+    /// Whether a caller that has `held` units can lose a reader that has not stalled. In a pool that is full of ordinary
+    /// users, such an eviction would only make them take turns at reconnecting.
+    fn is_large(&self, held: u64) -> bool {
+        let average = self.used / self.by_caller.len().max(1) as u64;
+        held > self.capacity / SMALL_PART && held >= average
     }
 }
 
@@ -182,12 +211,15 @@ mod tests {
 
         fn evict(&self, eviction: Eviction) {
             let kept = if eviction == Eviction::Queue { HALF_SENT } else { 0 };
-            self.lease.borrow_mut().resize(kept);
+            let mut lease = self.lease.borrow_mut();
+            let kept = kept.min(lease.units());
+            lease.resize(kept);
         }
     }
 
     /// Gives a pool its `readers`, each as (caller, units, unread since). Then the caller "a" asks for `units` at
-    /// `now_s`. Returns whether it got them, and what each reader has left.
+    /// `now_s`. Returns whether it got them, and what each reader has left. A caller whose name begins with "calls" has
+    /// running calls in place of a reader.
     fn ask(readers: &[(&str, u64, Option<u64>)], units: u64, now_s: u64) -> (bool, Vec<u64>) {
         ask_at_most(Eviction::All, readers, units, now_s)
     }
@@ -204,7 +236,9 @@ mod tests {
             Rc::<Reader>::new_cyclic(|reader| {
                 let mut lease = lease(name);
                 lease.resize(units);
-                lease.set_evictable(reader.clone());
+                if !name.starts_with("calls") {
+                    lease.set_evictable(reader.clone());
+                }
                 let lease = RefCell::new(lease);
                 Reader { lease, since_s }
             })
@@ -237,7 +271,11 @@ mod tests {
 
     #[test]
     fn in_a_full_pool_a_slow_reader_of_another_caller_stays_and_a_stopped_one_goes() {
-        let busy = [("b", 1_000, None), ("c", 1_000, None), ("d", 500, None)];
+        let busy = [
+            ("calls 1", 1_000, None),
+            ("calls 2", 1_000, None),
+            ("d", 500, None),
+        ];
         let readers = [&[("slow", 500, Some(0))], &busy[..]].concat();
         assert_eq!(ask(&readers, 400, 29), (false, vec![500, 1_000, 1_000, 500]));
         assert_eq!(ask(&readers, 400, 30), (true, vec![50, 1_000, 1_000, 500]));
@@ -254,5 +292,25 @@ mod tests {
         ];
         assert_eq!(ask(&readers, 200, 5), (true, vec![500, 1_000, 50, 1_000, 200]));
         assert_eq!(ask(&readers, 600, 5), (true, vec![500, 50, 0, 1_000, 200]));
+    }
+
+    #[test]
+    fn in_a_full_pool_the_caller_that_holds_most_loses_its_largest_stream_even_if_it_reads() {
+        let readers = [
+            ("b", 950, None),
+            ("c", 300, None),
+            ("c", 700, None),
+            ("d", 950, None),
+            ("e", 100, None),
+        ];
+        assert_eq!(ask(&readers, 500, 0), (true, vec![950, 300, 50, 950, 100]));
+        assert_eq!(ask(&readers, 1_000, 0), (false, vec![950, 300, 700, 950, 100]));
+    }
+
+    #[test]
+    fn in_a_pool_that_is_full_of_small_callers_none_loses_a_stream() {
+        let names = Vec::from_iter((0..168).map(|number| format!("user {number}")));
+        let readers = Vec::from_iter(names.iter().map(|name| (name.as_str(), 20, None)));
+        assert_eq!(ask(&readers, 16, 0), (false, vec![20; 168]));
     }
 }

@@ -1,7 +1,7 @@
 //! Gives each caller a quota of an isolate's memory and of its connections to chain nodes (docs/limits.md).
 //!
 //! Each resource is a [`Pool`], and a call acquires a lease before it allocates. If its caller has no room, the call
-//! retries with exponential backoff for a few seconds. It then evicts stalled readers and slow transfers, or is refused.
+//! retries with exponential backoff for a few seconds. It then evicts readers and transfers, or is refused.
 
 use std::cell::RefCell;
 
@@ -25,7 +25,7 @@ const CHAIN_REQUESTS_MAX: u64 = 36;
 const WAITING_CALLS_MAX: u64 = 768;
 /// How long a call waits for room, in milliseconds.
 const WAIT_MS_MAX: u32 = 5_000;
-/// How often a waiting call tries to evict stalled readers, in milliseconds. Running calls usually make room sooner.
+/// How often a waiting call tries to evict, in milliseconds. Running calls usually make room sooner.
 const EVICTION_INTERVAL_MS: u32 = 1_000;
 /// After this wait, in milliseconds, it also evicts half-sent frames, whose streams then end without a status.
 const EVICT_ALL_AFTER_MS: u32 = 4_000;

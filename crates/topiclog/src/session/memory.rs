@@ -138,7 +138,8 @@ impl Session {
         self.has_frame() || matches!(self.memory.unsent, Unsent::Rest(_))
     }
 
-    /// Acquires the memory that the session uses now. It may evict readers that stalled before its own client did.
+    /// Acquires the memory that the session uses now. It may evict readers that stalled before its own client did, and
+    /// those of a caller that holds more.
     ///
     /// # Errors
     /// RESOURCE_EXHAUSTED if the caller has no room. A session must leave as much room as its output takes. So among a

@@ -302,6 +302,33 @@ fn callers_that_fill_the_memory_with_uploads_lose_one_to_a_smaller_call_whether_
     }
 }
 
+#[test]
+fn callers_that_fill_the_memory_with_open_streams_lose_one_to_a_smaller_call() {
+    let world = World::new(1);
+    let backend = world.client();
+    let mut streams = ["eve", "mallory", "trudy"].map(|name| open(&world, &backend, name));
+    for (stream, updates) in streams.iter_mut().zip([2, 3, 2]) {
+        for update in 1..=updates {
+            let adds = (0..8_000).map(|n| query_of(&group_topic(&group(update * 8_000 + n)), 0));
+            stream.update(update.into(), adds.collect(), &[]);
+            assert_eq!(stream.frames(&world).1, None);
+        }
+    }
+    // Many more topics would fill the rest too, but slowly.
+    let leases = (0..).map(|n| backend.memory(&by(&format!("user {n}"))));
+    let _rest = Vec::from_iter(leases.map_while(|mut lease| lease.try_resize(410_000, 0).then_some(lease)));
+    let honest = upload(&world, &backend, "alice", [200_000; 2], 0);
+    assert_eq!(honest(), None);
+    world.advance_ms(1_100);
+    assert_eq!(honest(), Some(Ok(200_000)));
+
+    let endings = streams.each_mut().map(|stream| {
+        let ending = stream.frames(&world).1;
+        ending.and_then(Result::err).map(|status| category(&status))
+    });
+    assert_eq!(endings, [None, Some("memory".to_owned()), None]);
+}
+
 // API-254
 #[test]
 fn only_a_few_of_a_callers_streams_read_history_at_once_and_the_others_follow() {

@@ -1,11 +1,11 @@
-//! Ends a stream whose client has stopped reading, when another call needs its memory.
+//! Ends a stream when another call needs its memory. The pool decides which.
 
 use std::{cell::RefCell, ops::Deref};
 
 use conclave_limits::{Evictable, Eviction};
 
 use super::Shared;
-use crate::platform::Platform;
+use crate::{platform::Platform, status::busy};
 
 /// The state of a stream, which its client side, its task and the isolate's memory pool share.
 pub(super) struct SharedCell<P: Platform>(RefCell<Shared<P>>);
@@ -29,12 +29,16 @@ impl<P: Platform> Evictable for SharedCell<P> {
         self.try_borrow().ok()?.session.memory.unread_since_ns()
     }
 
-    /// Only the stream's own request may close its connections. Its task does that at the next message or timer.
+    /// Only the stream's own request may close its connections. Its task does that at the next message, request or timer.
     fn evict(&self, eviction: Eviction) {
         let Ok(mut shared) = self.try_borrow_mut() else {
             return;
         };
-        let failure = shared.session.output.give_up();
+        let not_reading = shared.session.output.give_up();
+        let failure = match shared.session.memory.unread_since_ns() {
+            Some(_) => not_reading,
+            None => busy("memory"),
+        };
         shared.failure.get_or_insert(failure);
         shared.is_over = true;
         shared.session.retire();

@@ -75,6 +75,8 @@ impl<P: Platform> Requests<P> {
         };
         let mut state = shared.borrow_mut();
         if state.is_over {
+            // An eviction wakes nobody, and this client now waits for an answer.
+            state.wake_task();
             return;
         }
         let now_ns = state.platform.now_ns();
