@@ -18,6 +18,7 @@ import { Relay } from "../support/relay.mjs";
 import { until } from "../support/until.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
 
+const MINUTE_MS = 60_000;
 const HOUR_MS = 3_600_000;
 
 let deployment;
@@ -56,6 +57,29 @@ const device = async (user, browser, options) =>
 
 /** Stands for the minute after which a list of devices is looked up again. */
 const lookUp = (endpoint, user) => listDevices(endpoint, user, { maxAgeMs: 0 });
+
+/** Holds back an endpoint's timers of a minute or more. The result skips to the end of one, and resolves with its length. */
+function holdLongTimers(t, { clock }) {
+  const { now, startTimer } = clock;
+  const held = new Set();
+  let skippedMs = 0;
+  t.mock.method(clock, "now", () => now() + skippedMs);
+  t.mock.method(clock, "monotonic", () => skippedMs);
+  t.mock.method(clock, "startTimer", (run, ms) => {
+    if (ms < MINUTE_MS) return startTimer(run, ms);
+    const timer = { run, ms };
+    held.add(timer);
+    return () => held.delete(timer);
+  });
+  return () =>
+    until("a long timer", () => {
+      const [timer] = held;
+      if (!held.delete(timer)) return false;
+      skippedMs += timer.ms;
+      timer.run();
+      return timer.ms;
+    });
+}
 
 const groupOf = (...members) => `group:${members.map(({ name }) => name).sort()}`;
 
@@ -390,6 +414,35 @@ test("a view names the member that it waits for, and fails the post when that de
   assert.deepEqual([ended.isEnded, awaited(ended)], [true, []]);
   assert.match(ended.rows[1].error, /user:pat is retired/);
   assert.equal(await addressWith(nia, ["user:ola", "user:pat"]), groupOf(nia, ola, next));
+});
+
+test("an open view learns of a retirement by itself: ever later while it is quiet, and a minute after a post", async (t) => {
+  const tess = await device("tess", "pc");
+  const skip = holdLongTimers(t, tess);
+  const [first, second] = await Promise.all([device("ugo", "first"), device("ugo", "second")]);
+  const quiet = watched(conversation(tess, first.address));
+  await quiet.send("one");
+  await quiet.shows("one certified");
+  const minutes = [];
+  while (minutes.length < 14) minutes.push((await skip()) / MINUTE_MS);
+  assert.deepEqual(minutes, [1, 1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 1440, 1440]);
+  // The view's last lookup must not see the retirement, so another one queues behind it.
+  await lookUp(tess, first.user);
+  await retireDevice(first);
+  await skip();
+  await quiet.when("the end", ({ isEnded }) => isEnded);
+
+  const talk = watched(conversation(tess, second.address));
+  await talk.send("one");
+  await talk.shows("one certified");
+  for (const _ of [1, 1, 2]) await skip();
+  await second.close();
+  // An old time spares the five seconds.
+  await tess.send(talk.address, withContext("two", { at: tess.now() - 5_000, after: null }), { until: "stored" });
+  await talk.when("the wait", ({ members }) => members.some(({ isAwaited }) => isAwaited));
+  await retireDevice(await device("ugo", "third"), second.address);
+  assert.equal(await skip(), MINUTE_MS);
+  assert.equal((await talk.shows("one certified", "two failed")).isEnded, true);
 });
 
 test("a post to a group whose quorum is retired is refused straight after the view opens", async () => {

@@ -266,7 +266,7 @@ export const MISTAKES = {
   },
   "a-view-waits-for-a-retired-device": {
     file: "web-client/ts/app/conversations/view.ts",
-    right: "this.#roster.nextLookupInMs(awaitsDevice)",
+    right: "this.#roster.nextLookupInMs(members, awaited)",
     wrong: "Infinity",
     foundBy: "no post is lost in silence",
     seed: 12,

@@ -6,8 +6,8 @@
 import type { Endpoint } from "../../endpoint/index.js";
 import { looksLikeDevice } from "../../rules/addresses.js";
 import type { ConclaveError } from "../../rules/errors.js";
-import type { Address } from "../../rules/types.js";
-import { HOUR_MS } from "../../rules/util/time.js";
+import type { Address, AgentAddress } from "../../rules/types.js";
+import { DAY_MS, HOUR_MS } from "../../rules/util/time.js";
 import { lengthOf } from "./page_cache.js";
 import { agentsIn } from "./rules/address.js";
 import { checkMembership, endingOf, type Member, omitsDevice } from "./rules/membership.js";
@@ -25,8 +25,8 @@ export class Roster {
   readonly #written: Address;
   /** The latest lookup of the members; `undefined` before the first, and after `expire`. */
   #lookup: { readonly at: number; readonly connectedAt: number; readonly done: Promise<void> } | undefined;
-  /** Since when a device is awaited, if one is. */
-  #waitingSince: number | undefined;
+  /** Where the backoff of `nextLookupInMs` has begun: when the view opened, or when a wait began or ended. */
+  #backoff: { readonly since: number; readonly awaitsDevice: boolean } | undefined;
 
   /** `written` is the address as the app gave it. */
   constructor(services: Services, written: Address) {
@@ -37,15 +37,21 @@ export class Roster {
   /** The view is opened again, so the next `refresh` takes no stored answer. */
   expire(): void {
     this.#lookup = undefined;
-    this.#waitingSince = undefined;
+    this.#backoff = undefined;
   }
 
-  /** An awaited device may get retired, and no event says so. The pause between the lookups grows with the wait, up to an hour. */
-  nextLookupInMs(awaitsDevice: boolean): number {
-    const now = this.#services.endpoint.clock.monotonic();
-    this.#waitingSince = awaitsDevice ? (this.#waitingSince ?? now) : undefined;
-    if (this.#waitingSince === undefined) return Infinity;
-    return Math.min(Math.max(now - this.#waitingSince, AGE_MS_MAX), HOUR_MS);
+  /**
+   * Another member's device may get retired, and no event says so. The pause between the lookups doubles from a minute to a day. When a post
+   * waits for a device, it begins again, and ends at an hour. It is `Infinity` if no other member is a device in use.
+   */
+  nextLookupInMs(members: readonly Member[], awaited: readonly AgentAddress[]): number {
+    const { address, clock } = this.#services.endpoint;
+    const devices = members.filter(({ agent, user, device }) => agent !== address && user && device !== "retired");
+    if (devices.length === 0) return Infinity;
+    const now = clock.monotonic();
+    const awaitsDevice = devices.some(({ agent }) => awaited.includes(agent));
+    if (this.#backoff?.awaitsDevice !== awaitsDevice) this.#backoff = { since: now, awaitsDevice };
+    return Math.min(Math.max(now - this.#backoff.since, AGE_MS_MAX), awaitsDevice ? HOUR_MS : DAY_MS);
   }
 
   /** Looks the members up, if that is due and possible. It waits three seconds at most, and never rejects. */

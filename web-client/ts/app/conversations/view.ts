@@ -229,8 +229,7 @@ export class View implements ConversationView {
     const missing = waits.flatMap((event) => event.waits?.missing ?? []);
     // Estimate: it only chooses what is shown.
     const { awaited, changesInMs } = waitOf({ own: endpoint.address, members, pending, missing, now: endpoint.now() });
-    const awaitsDevice = members.some(({ agent, user }) => user !== undefined && awaited.includes(agent));
-    const delayMs = Math.min(changesInMs, this.#roster.nextLookupInMs(awaitsDevice));
+    const delayMs = Math.min(changesInMs, this.#roster.nextLookupInMs(members, awaited));
     if (delayMs < Infinity && this.isWatched && !closed.aborted)
       this.#cancelTimer = endpoint.clock.startTimer(() => this.#live.refresh(), delayMs);
     return awaited;
