@@ -37,6 +37,8 @@ describe("backup and restore", () => {
   let calls, posted;
   /** They return the status and the body of the route's answer. */
   let onList, onAdd;
+  /** The status and the body of the answer at every other path. */
+  let otherwise;
   let deployment, url;
 
   const list = (at) => [
@@ -55,7 +57,8 @@ describe("backup and restore", () => {
       const pass = (answer) => answer.pipe(response.writeHead(answer.statusCode, answer.headers));
       return request.pipe(http.request(deployment.url + pathname.slice("/conclave".length), { method, headers }, pass));
     }
-    if (pathname !== "/conclave/approvals/receipts") return response.writeHead(405).end();
+    if (pathname !== "/conclave/approvals/receipts")
+      return response.writeHead(otherwise[0]).end(JSON.stringify(otherwise[1]));
     if (request.method === "POST") posted.push(await json(request));
     const [status, body] = request.method === "POST" ? onAdd(posted.at(-1)) : onList(Number(searchParams.get("after")));
     response.writeHead(status).end(JSON.stringify(body));
@@ -63,6 +66,7 @@ describe("backup and restore", () => {
 
   function reset() {
     [calls, posted, onList, onAdd] = [[], [], list, () => [200, { key: "any", result: "added" }]];
+    otherwise = [405];
   }
   beforeEach(reset);
   before(async () => {
@@ -153,6 +157,27 @@ describe("backup and restore", () => {
     assert.equal(code, 0);
     assert.match(stdout, /The backup has no receipts/);
     assert.match((await run("restore", place, "--receipts-only")).stderr, /has no receipts/);
+  });
+
+  test("an app that turns away every unknown path passes `status` and `restore`, but no backup drops its receipts unasked", async () => {
+    const place = path.join(folder.path, "behind-a-login");
+    await operate(url, "backup", place, "--backend-only");
+    for (const status of [302, 401, 403]) {
+      otherwise = [status];
+      const { code, stdout } = await run("status");
+      assert.equal(code, 0, stdout);
+      assert.match(stdout, /^Agent +none found/m);
+    }
+    assert.equal((await run("restore", place)).code, 0);
+
+    onList = () => otherwise;
+    const backup = await run("backup", `${place}-2`);
+    assert.equal(backup.code, 3);
+    assert.match(backup.stdout, /lacks receipts.*HTTP 403.*--backend-only/);
+
+    // The route itself refuses the token.
+    otherwise = refusal(401, "unauthenticated");
+    assert.equal((await run("status")).code, 3);
   });
 
   test("a backup stops before its first page if another has finished in its place meanwhile", async () => {

@@ -118,7 +118,7 @@ function agentStep(url, token) {
   async function run() {
     if (token === undefined) throw new Skip("needs CONCLAVE_OPERATOR_TOKEN");
     const { state, problem } = await checkAgent(new AgentRoute(url, { token }));
-    if (state === "no-route") throw new Skip("the Worker calls neither `routeOperator` nor `routeApprovals`");
+    if (state === "no-route") throw new Skip("neither `routeOperator` nor `routeApprovals` answers");
     if (state === "fails") throw new Fault("agent-fails", String(problem));
     return "it opens, and the Registry lists it";
   }

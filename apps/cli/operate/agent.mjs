@@ -1,7 +1,7 @@
 // An app is its backend and its agent, and the backend knows nothing of the agent. Every command that reports on the whole app asks here.
 
 /** @import { AgentRoute } from "../shared/agent_route.mjs" */
-import { AgentRefusal, MissingRoute } from "../shared/agent_route.mjs";
+import { AgentRefusal, ForeignAnswer } from "../shared/agent_route.mjs";
 import { Failure } from "../shared/failure.mjs";
 import { quoted } from "../shared/terminal.mjs";
 
@@ -32,7 +32,7 @@ export async function checkAgent(route) {
   try {
     answer = await route.get("/health", {}, "problems");
   } catch (error) {
-    if (error instanceof MissingRoute) return { state: "no-route", advice: [] };
+    if (error instanceof ForeignAnswer) return { state: "no-route", advice: [] };
     if (!(error instanceof Failure)) throw error;
     const advice =
       error instanceof AgentRefusal

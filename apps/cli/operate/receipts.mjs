@@ -2,7 +2,7 @@
 
 /** @import { AgentRoute } from "../shared/agent_route.mjs" */
 /** @import { Archive } from "./archive.mjs" */
-import { AgentRefusal, MissingRoute } from "../shared/agent_route.mjs";
+import { AgentRefusal, ForeignAnswer, MissingRoute } from "../shared/agent_route.mjs";
 import { Failure } from "../shared/failure.mjs";
 import { progress, quoted } from "../shared/terminal.mjs";
 import { Damage, receiptName } from "./archive.mjs";
@@ -58,6 +58,9 @@ export async function copyReceipts(route, archive) {
   for (let isFirst = true; ; isFirst = false) {
     const next = await pages.next().catch((error) => (error instanceof Failure ? error : Promise.reject(error)));
     if (next instanceof MissingRoute && isFirst) return copy;
+    // A login may hide a route with receipts, so only the operator can leave them out.
+    if (next instanceof ForeignAnswer && isFirst)
+      return { ...copy, state: "incomplete", reason: `${next.message}. If it has no agent, use --backend-only` };
     if (next instanceof Failure) return { ...copy, state: "incomplete", reason: next.message };
     if (next.done) return { ...copy, state: "whole" };
 

@@ -16,7 +16,7 @@ const LOST = "waits for a restore";
 const AGENT_STATES = {
   works: "works",
   fails: "fails",
-  "no-route": "none found; if your Worker has one, call `routeOperator` or `routeApprovals`",
+  "no-route": "none found; if your Worker has one, call `routeOperator` or `routeApprovals`, before any login",
 };
 
 /** The command `status`. */

@@ -9,8 +9,11 @@ import { quoted } from "./terminal.mjs";
 /** What a server answers for a path that it does not know. A single-page app answers with its page. */
 const UNKNOWN_PATH_STATUSES = [200, 404, 405];
 
+/** The server works, and something other than the route has answered, such as the app's login. A route may still be behind that. */
+export class ForeignAnswer extends Failure {}
+
 /** The server works, and has no route for this path. */
-export class MissingRoute extends Failure {}
+export class MissingRoute extends ForeignAnswer {}
 
 /** The route has read a call, and would refuse it again. */
 export class AgentRefusal extends Failure {
@@ -93,7 +96,9 @@ export class AgentRoute {
     const { code, message, retryable } = answer;
     if (typeof code !== "string" || typeof retryable !== "boolean") {
       const text = this.#notFromRoute(status);
-      throw UNKNOWN_PATH_STATUSES.includes(status) ? new MissingRoute(text) : httpFailure(status, text);
+      if (UNKNOWN_PATH_STATUSES.includes(status)) throw new MissingRoute(text);
+      const failure = httpFailure(status, text);
+      throw failure instanceof TemporaryFailure ? failure : new ForeignAnswer(text);
     }
     const text =
       status === 401
