@@ -6,6 +6,7 @@ import { registerAgent } from "../support/agents.mjs";
 import { AgentWindow } from "../support/browser.mjs";
 import { demoOf } from "../support/demo.mjs";
 import { programsOf } from "../support/programs.mjs";
+import { controlQuota } from "../support/quota.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
 
@@ -110,6 +111,25 @@ describe("the demo's controls", () => {
     await alice.holds(["first", ...texts]);
     assert.ok(Math.abs((await oldest.boundingBox()).y - y) < 2);
     assert.deepEqual([await older.isVisible(), await alice.page.getByTestId("jump").isVisible()], [false, false]);
+  });
+
+  test("the alert of a full storage goes when there is room again", async () => {
+    const context = await profile();
+    const blank = await context.newPage();
+    await blank.goto(`${suite.deployment.url}/favicon.svg`);
+    const quota = await controlQuota(blank);
+    const alice = await AgentWindow.open(context, suite.deployment.url, named("alice"));
+    const bob = await program(named("bob"));
+    await alice.talkTo(bob.name);
+    await alice.say("first");
+    await alice.holds(["first"]);
+
+    await quota.fill();
+    await bob.send(`agent:${alice.name}`, "no room", { until: "stored" });
+    assert.match(await alice.alert(), /storage is full/);
+    await quota.free();
+    await alice.holds(["first", "no room"]);
+    assert.equal(await alice.page.getByRole("alert").filter({ hasText: /./ }).count(), 0);
   });
 
   test("a link that is cut in the middle of a character opens the agent all the same", async () => {

@@ -6,6 +6,7 @@ import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { watch } from "../support/browser.mjs";
 import { makeProject, root } from "../support/project.mjs";
+import { controlQuota } from "../support/quota.mjs";
 import { read, sampleWith } from "../support/samples.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
@@ -299,7 +300,7 @@ describe("the code that we show", () => {
     }
   });
 
-  test("the starter shows every post in both tabs of one agent, and goes on in either", async () => {
+  test("the starter shows every post in both tabs of one agent, and goes on in either, also after a full storage", async () => {
     const context = await suite.browser.newContext();
     context.setDefaultTimeout(2 * SOON_MS);
     // This deployment serves the backend at `/` and the client at `/client/`.
@@ -314,6 +315,8 @@ describe("the code that we show", () => {
     });
     const first = await context.newPage();
     const second = await context.newPage();
+    await second.goto(`${suite.deployment.url}/app/`);
+    const quota = await controlQuota(second);
     await first.goto(`${suite.deployment.url}/app/`);
     await first.getByLabel("Your name").fill("starter");
     await first.getByText("Start", { exact: true }).click();
@@ -339,5 +342,12 @@ describe("the code that we show", () => {
     const { submitApproval } = await import(path.join(project.path, APPROVALS));
     await submitApproval(bob, "agent:starter", { key: "7", text: "Run?", input: { command: `ls${" ".repeat(80)}rm` } });
     assert.equal(await second.getByRole("definition").textContent(), "ls80 spacesrm");
+
+    await quota.fill();
+    await bob.send("agent:starter", "no room", { until: "stored" });
+    await second.getByRole("alert").getByText("storage for this site is full").waitFor();
+    await quota.free();
+    await second.getByRole("listitem").filter({ hasText: "no room" }).filter({ hasText: "certified" }).waitFor();
+    await shows(second, "no room");
   });
 });

@@ -46,6 +46,11 @@ export function showFailure(failure: unknown): void {
   byId("alert").dataset["code"] = code ?? "";
 }
 
+/** Clears the alert if it shows a failure of the same kind as this one, which is over. */
+export function endFailure({ code }: ConclaveError): void {
+  if (byId("alert").dataset["code"] === code) clearFailure();
+}
+
 export function clearFailure(): void {
   byId("alert").replaceChildren();
   delete byId("alert").dataset["code"];

@@ -1,10 +1,10 @@
-import type { Address, Endpoint, HistoryEntry } from "@conclave/client";
+import type { Address, ConclaveError, Endpoint, HistoryEntry } from "@conclave/client";
 import { verify } from "@conclave/client/verify";
 import { conversation, type ConversationView, type Row } from "@conclave/client/app";
 
 import { element, setText } from "../shared/dom.js";
 import { othersIn } from "./addresses.js";
-import { showFailure } from "./alert.js";
+import { endFailure, showFailure } from "./alert.js";
 import { Composer } from "./composer.js";
 import { hint } from "./controls.js";
 import { Details } from "./details.js";
@@ -40,6 +40,8 @@ export class ConversationPane {
   /** While `opening`, the rows may be those of an earlier visit. `returning` lasts until the user can see the new ones. */
   #phase: "opening" | "returning" | "reading" = "opening";
   #lateVotesTimer: number | undefined;
+  /** The error of the snapshot that was rendered last. */
+  #error: ConclaveError | undefined;
 
   /** `playground` is given for the playground's room. */
   constructor(endpoint: Endpoint, address: Address, playground: Playground | undefined) {
@@ -131,6 +133,8 @@ export class ConversationPane {
   #render(): void {
     const { rows, hasOlder, error } = this.#conversation.get();
     if (error !== undefined) showFailure(error);
+    else if (this.#error !== undefined) endFailure(this.#error);
+    this.#error = error;
     this.showNote();
     this.#views = new Map(rows.map((row) => [row.key, this.#viewOf(row, rows)]));
     const views = [...this.#views.values()];

@@ -39,13 +39,21 @@ function chat(endpoint) {
   element("other").textContent = `Open ${to}'s window`;
   element("other").href = `?${new URLSearchParams({ name: to, to: name })}`;
 
+  // The view's problems, such as a full storage, pass by themselves. Their alert goes with the next good snapshot.
+  let passing;
+  const showPassing = (error) => {
+    if (error) showProblem(error);
+    else if (passing && element("problem").dataset.code === passing.code) showText("");
+    passing = error;
+  };
+
   // The view has the stored posts and the new ones, in every tab.
   const talk = conversation(endpoint, `agent:${to}`);
   talk.subscribe(({ rows, hasOlder, error }) => {
     show(rows);
     element("older").hidden = !hasOlder;
-    if (error) showProblem(error);
-    talk.markRead().catch(showProblem);
+    showPassing(error);
+    talk.markRead().catch(showPassing);
   });
 
   // A post says which rows were on the page when its author began to type, so nobody can slip another in before a "yes".
@@ -55,7 +63,7 @@ function chat(endpoint) {
   };
   element("send").onsubmit = (event) => {
     event.preventDefault();
-    element("problem").textContent = "";
+    showText("");
     const field = event.target.elements.text;
     const text = field.value;
     field.value = "";
@@ -103,10 +111,18 @@ async function save(talk) {
   link.href = URL.createObjectURL(file);
   link.download = "history.jsonl";
   link.click();
-  element("problem").textContent = file.missing.join(" ");
+  showText(file.missing.join(" "));
 }
 
-function showProblem(error) {
-  element("problem").textContent =
-    error.code === "unknown-agent" ? `Open ${to}'s window first.` : `${error.code ?? error.name}: ${error.message}`;
+function showProblem({ code, name: kind, message }) {
+  const advice = {
+    "unknown-agent": `Open ${to}'s window first.`,
+    "network-unavailable": "The service is unavailable for now. Try again later.",
+  };
+  showText(advice[code] ?? `${code ?? kind}: ${message}`, code);
+}
+
+function showText(text, code = "") {
+  element("problem").textContent = text;
+  element("problem").dataset.code = code;
 }
