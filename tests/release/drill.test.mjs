@@ -128,7 +128,7 @@ test("a receipt and its file outlast the server, the browser and 400 days, and t
   async function arrive(user, status) {
     const page = await app.submitLogin(await pastDevice(), user);
     await page.getByRole("status").filter({ hasText: status }).waitFor();
-    assert.deepEqual([await order(page, "order-1"), await order(regular, "too-early")], [500, 500]);
+    assert.deepEqual([await order(page, "order-1"), await order(regular, "too-early")], [503, 503]);
     return page;
   }
 
@@ -139,6 +139,9 @@ test("a receipt and its file outlast the server, the browser and 400 days, and t
   fs.rmSync(machine.file(STATE), { recursive: true });
   await start(pastWorker);
   const first = await arrive(OTHER_USER, /failed|offline|waiting/);
+  await first.getByRole("alert").getByText("The service is unavailable for now. This page keeps trying.").waitFor();
+  await first.getByRole("button", { name: "Start a purchase" }).click();
+  await first.getByRole("alert").getByText("The shop is unavailable for now. Try again later.").waitFor();
   assert.match(await follow("status", 3), /waits for a restore/);
 
   // Restore. The backend serves again, and the agent has lost its key.

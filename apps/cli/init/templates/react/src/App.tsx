@@ -4,7 +4,7 @@ import type { SubmitEvent } from "react";
 import { Approvals } from "./Approvals.tsx";
 import { Devices } from "./Devices.tsx";
 import { Messages } from "./Messages.tsx";
-import { Action } from "./parts.tsx";
+import { Action, messageOf } from "./parts.tsx";
 import { SHOP } from "./shop.ts";
 
 /** With these errors, this browser's device does not open again. Only its user may delete it: it may have the only copy of a message. */
@@ -43,11 +43,11 @@ export function App({ user }: { user: string }) {
         <div>
           {status === "failed" && (
             <div role="alert" className="row">
-              {error?.message} <Action run={retry}>Try again</Action>
+              {messageOf(error, "This page keeps trying.")} <Action run={retry}>Try again</Action>
               {isBeyondRepair(error) && <Action run={reset}>Delete this device's history and start again</Action>}
             </div>
           )}
-          {status === "offline" && error && <p role="alert">{error.message}</p>}
+          {status === "offline" && error && <p role="alert">{messageOf(error)}</p>}
           {status === "retired" && (
             <div role="alert" className="row">
               This device is retired. <Action run={reset}>Delete its history and start again</Action>

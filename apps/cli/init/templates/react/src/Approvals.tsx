@@ -1,7 +1,7 @@
 import { type Approval, ApprovalCard, useApprovals } from "@conclave/approvals/react";
 import { useConnection } from "@conclave/client/react";
 import { nameOf } from "./names.ts";
-import { Action } from "./parts.tsx";
+import { Action, messageOf } from "./parts.tsx";
 import { APPROVALS, cancelOrder, startOrder } from "./shop.ts";
 
 /** Replaces some of the card's words. Its colours are in style.css. */
@@ -24,7 +24,7 @@ export function Approvals() {
           <Action run={startOrder}>Start a purchase</Action>
         </div>
         {/* In any other status, App.tsx says what is wrong. */}
-        {error && status === "online" && <p role="alert">{error.message}</p>}
+        {error && status === "online" && <p role="alert">{messageOf(error)}</p>}
         {open.length === 0 && !error && (
           <p className="empty">
             {isCatchingUp ? "Catching up…" : "Nothing to approve. Start a purchase, and the shop asks you."}
@@ -57,7 +57,7 @@ export function Approvals() {
         ))}
         {historyError && (
           <div className="row">
-            <p className="empty">Some older requests may be missing: {historyError.message}</p>
+            <p className="empty">Some older requests may be missing: {messageOf(historyError)}</p>
             {historyError.retryable && <Action run={loadOlder}>Load them</Action>}
           </div>
         )}

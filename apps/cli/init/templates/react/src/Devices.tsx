@@ -1,6 +1,6 @@
 import { useDevices } from "@conclave/client/react";
 import { Notifications } from "./Notifications.tsx";
-import { Action, SafetyNumber, Time } from "./parts.tsx";
+import { Action, messageOf, SafetyNumber, Time } from "./parts.tsx";
 
 /** Each browser in which the user has signed in is a device, with a key of its own. */
 export function Devices() {
@@ -29,7 +29,7 @@ export function Devices() {
         ))}
       </ul>
       <Notifications />
-      {error && <p role="alert">{error.message}</p>}
+      {error && <p role="alert">{messageOf(error)}</p>}
     </section>
   );
 }

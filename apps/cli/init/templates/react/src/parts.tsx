@@ -1,8 +1,15 @@
 // Small parts that all components use.
 
-import type { AgentAddress } from "@conclave/client";
+import { type AgentAddress, ConclaveError } from "@conclave/client";
 import { useEndpoint } from "@conclave/client/react";
 import { type ComponentProps, useEffect, useState } from "react";
+
+/** An error in a user's words. The message of an outage, such as the wait for a restore, is written for the operator. */
+export function messageOf(error: unknown, advice = "Try again later."): string {
+  if (error instanceof ConclaveError && ["network-unavailable", "unavailable"].includes(error.code))
+    return `The service is unavailable for now. ${advice}`;
+  return error instanceof Error ? error.message : String(error);
+}
 
 /** Runs `run` once at a time. `problem` shows its last error. */
 export function useAction(run: () => unknown) {
@@ -14,7 +21,7 @@ export function useAction(run: () => unknown) {
       await run();
       setState("idle");
     } catch (error) {
-      setState({ error: error instanceof Error ? error.message : String(error) });
+      setState({ error: messageOf(error) });
     }
   }
   const problem = typeof state === "object" && <p role="alert">{state.error}</p>;
@@ -37,7 +44,7 @@ export function SafetyNumber({ device }: { device: AgentAddress }) {
   const endpoint = useEndpoint();
   const [number, setNumber] = useState("…");
   useEffect(() => {
-    endpoint?.safetyNumber(device).then(setNumber, (error: Error) => setNumber(`unknown (${error.message})`));
+    endpoint?.safetyNumber(device).then(setNumber, (error) => setNumber(`unknown (${messageOf(error)})`));
   }, [endpoint, device]);
   return <small>Safety number: {number}</small>;
 }

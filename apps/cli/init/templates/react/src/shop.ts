@@ -18,5 +18,6 @@ export const cancelOrder = (orderId: string) => callOrders("DELETE", orderId);
 async function callOrders(method: string, id: string) {
   const response = await fetch(`/api/orders?${new URLSearchParams({ id })}`, { method });
   if (response.status === 404) throw new Error("Only the person who started an order can cancel it.");
+  if (response.status >= 500) throw new Error("The shop is unavailable for now. Try again later.");
   if (!response.ok) throw new Error(`The shop answered with the status ${response.status}.`);
 }

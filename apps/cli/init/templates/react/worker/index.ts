@@ -30,8 +30,15 @@ async function routeApp(request: Request, env: Env): Promise<Response> {
   // Another site can make a browser send a form here, with the user's cookie.
   if ((request.headers.get("origin") ?? origin) !== origin) return new Response(null, { status: 403 });
 
-  if (pathname === "/api/orders") return routeOrders(request, env);
+  if (pathname === "/api/orders") return routeOrders(request, env).catch(answerOutage);
   return (await routeLogin(request)) ?? new Response(null, { status: 404 });
+}
+
+/** A failure that will pass, such as the wait for a restore, gets 503. An error from the shop's object keeps its fields, but not its class. */
+function answerOutage(error: { retryable?: boolean }): Response {
+  if (!error.retryable) throw error;
+  console.warn("the shop is unavailable:", error);
+  return new Response(null, { status: 503 });
 }
 
 /** POST starts the order `id`, and DELETE cancels it. With an `id`, both are safe to repeat. */
