@@ -172,7 +172,8 @@ export class UserMachine {
   async stop() {
     await limits.check(async () => {
       await this.stopChildren();
-      this.#temporary.remove();
+      // An install leaves thousands of files, and a disk may take milliseconds for each. Unlike `rmSync`, this deletes several at once.
+      await fs.promises.rm(this.#temporary.path, { recursive: true, force: true });
     });
   }
 }
