@@ -32,6 +32,7 @@ const guide = fs.readFileSync(path.join(root, "docs/quick-start.md"), "utf8");
 const blocks = Object.fromEntries(
   [...guide.matchAll(/^```\w+ ?(\S*)\n([^]*?)^```$/gm)].map(([, name, text]) => [name, text]),
 );
+const [INIT, ...START] = blocks.start.trim().split("\n");
 const [APP, VERIFY] = guide.match(/(?<=<http:\/\/127\.0\.0\.1:8787)[^>]+/g);
 const PRESSES = [...guide.matchAll(/[Pp]ress \*\*(.+?)\*\*/g)].map(([, label]) => label);
 
@@ -59,9 +60,11 @@ describe("the quick start", () => {
   before(async () => {
     Object.assign(user.env, { WRANGLER_SEND_METRICS: "false", CLOUDFLARE_CF_FETCH_ENABLED: "false", NO_COLOR: "1" });
     fs.cpSync(RELEASE, user.file("packages"), { recursive: true });
-    const [init, ...start] = blocks.start.trim().split("\n");
-    await finished(user.install(init));
-    server = user.shell(`${start.join("\n")} -- --port 0`);
+    await finished(user.install(INIT));
+  });
+  // A hook of its own, so that the install does not use up its time limit.
+  before(async () => {
+    server = user.shell(`${START.join("\n")} -- --port 0`);
     origin = await serving(server);
     user.folder = user.file("my-app");
     browser = await launch();
@@ -83,6 +86,9 @@ describe("the quick start", () => {
     app = await appBehindLink();
   }
 
+  /** Vite loads the Worker at its first request. On a busy machine, that takes longer than a page waits for an answer. */
+  const loadWorker = () => fetch(`${app.backend}/verify/`);
+
   /** Stops the server, and continues in a new app from the plain template. It takes over the packages, so it must need no others. */
   async function moveToPlainApp(name) {
     await user.run(0, "init", name, "--template", "plain", "--from", RELEASE, "--no-install");
@@ -103,7 +109,7 @@ describe("the quick start", () => {
   test("Vite serves none of the app's secrets", () => assertServesNoSecret(user, origin, ...PRIVATE_FILES));
 
   test("Cloudflare's limits are counted under Vite", async () => {
-    await fetch(`${app.backend}/verify/`);
+    await loadWorker();
     assert.ok((await limits.take()).events > 0);
   });
 
@@ -220,7 +226,7 @@ describe("the quick start", () => {
     await laptop.getByText("Nothing to approve").waitFor();
   });
 
-  // A busy machine may need more than 100 ms to sign. So the tab closes at the first fact: its link has got a call that publishes.
+  // A busy machine may need more than 100 ms to sign. So the tab closes at the first fact: its link has got a whole call that publishes.
   test("on a link of 100 ms, a tab that closes as soon as its decision leaves has approved, with a whole receipt", async (t) => {
     // Only a device that was sent the request gets its outcome.
     const other = await app.signIn(await app.newDevice(), "hasty@example.org");
@@ -237,7 +243,7 @@ describe("the quick start", () => {
     await tab.evaluate(() => addEventListener("click", () => console.log(Date.now())));
     const [click] = await Promise.all([tab.waitForEvent("console"), slow.approve(tab)]);
     const clickMs = Number(click.text()) - (Date.now() - performance.now());
-    const isDecision = ({ call, atMs }) => /Publish/.test(call) && atMs > clickMs;
+    const isDecision = ({ call, atMs, missingBytes }) => /Publish/.test(call) && atMs > clickMs && missingBytes === 0;
     const { atMs } = await until("the decision to leave", () => slow.link.events.find(isDecision), SOON_MS, 1);
     await tab.context().close();
     t.diagnostic(`the decision left ${Math.round(atMs - clickMs)} ms after the click`);
@@ -411,6 +417,7 @@ describe("the quick start", () => {
     await restart("npm run dev -- --port 0");
     assert.doesNotMatch(server.stderr, /WARNING/);
     await assertServesNoSecret(user, origin, ...PRIVATE_FILES);
+    await loadWorker();
 
     const alice = await app.open(await app.newDevice(), "/?name=lured&to=bob");
     await alice.getByRole("button", { name: /Start|Send/ }).waitFor();

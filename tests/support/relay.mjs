@@ -17,8 +17,9 @@ export class Relay {
   /** @type {(text: string) => string} Edits the text of what a client sends over HTTP. */
   editRequest = (text) => text;
   /**
-   * What clients sent and received, at their end of the link.
-   * @type {{ atMs: number, connection: number, what: string, bytes: number, call?: string }[]}
+   * What clients sent and received, at their end of the link. A browser may write a call's body later than its head: `missingBytes` is
+   * how much of the body it has not written yet.
+   * @type {{ atMs: number, connection: number, what: string, bytes: number, call?: string, missingBytes: number }[]}
    */
   events = [];
   /** @type {Set<{ isSocket: boolean, close: () => void }>} */
@@ -78,8 +79,12 @@ export class Relay {
     const number = (this.#lastNumber += 1);
     const connection = { isSocket: false, close: () => [client, server].forEach((end) => end.destroy()) };
     /** @param {string} what @param {number} bytes @param {string} [call] */
-    const note = (what, bytes, call) =>
-      this.events.push({ atMs: performance.now(), connection: number, what, bytes, call });
+    const note = (what, bytes, call) => {
+      const event = { atMs: performance.now(), connection: number, what, bytes, call, missingBytes: 0 };
+      this.events.push(event);
+      return event;
+    };
+    let newestCall = { missingBytes: 0 };
     const up = this.#lane(this.connectionTrips * this.tripMs);
     const down = this.#lane(0);
     this.#connections.add(connection);
@@ -95,7 +100,9 @@ export class Relay {
       }
       // Compressed messages could not be read here.
       const text = this.editRequest(bytes.toString("latin1").replace(/^sec-websocket-extensions:.*\r\n/im, ""));
-      note("sends", bytes.length, /^([A-Z]+) \S*\/(\w+) HTTP/.exec(text)?.slice(1).join(" "));
+      const event = note("sends", bytes.length, /^([A-Z]+) \S*\/(\w+) HTTP/.exec(text)?.slice(1).join(" "));
+      if (event.call) newestCall = Object.assign(event, { missingBytes: requestBytes(text) });
+      newestCall.missingBytes = Math.max(0, newestCall.missingBytes - text.length);
       connection.isSocket = /^upgrade: websocket/im.test(text);
       up(() => server.write(text, "latin1"));
     });
@@ -132,6 +139,12 @@ export class Relay {
         .then(action);
     };
   }
+}
+
+/** The size of the HTTP request that `text` begins, with its head. */
+function requestBytes(/** @type {string} */ text) {
+  const [head] = text.split("\r\n\r\n", 1);
+  return `${head}\r\n\r\n`.length + Number(/^content-length: *(\d+)/im.exec(head)?.[1] ?? 0);
 }
 
 /**
