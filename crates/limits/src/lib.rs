@@ -31,7 +31,7 @@ pub use caller::{Caller, CallerId, CallerIdError, CallerKind, network_of};
 pub use category::{Category, Flow};
 pub use limiter::{LimitCounters, Limiter, Rejections};
 pub use login::Login;
-pub use pool::{Evictable, Eviction, Lease, Pool, Transfer};
+pub use pool::{Evictable, Eviction, Lease, Pool, Transfer, has_stalled};
 pub use rate::{Rate, Rates, RatesError};
 pub use scale::Scale;
 pub use settings::RateSettings;

@@ -15,7 +15,7 @@ use std::{
 };
 
 use crate::CallerId;
-pub use eviction::{Evictable, Eviction};
+pub use eviction::{Evictable, Eviction, has_stalled};
 pub use transfer::Transfer;
 
 /// The reserve is this part of the capacity.

@@ -8,7 +8,6 @@
 //! drop).
 
 use std::{
-    cmp::Reverse,
     collections::BTreeMap,
     rc::{Rc, Weak},
 };
@@ -45,23 +44,24 @@ pub trait Evictable {
     fn evict(&self, eviction: Eviction);
 }
 
-/// Why something may be evicted. The least goes first.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Reason {
-    Stalled {
-        since_ns: u64,
-    },
-    /// Its caller holds more than the one that needs room would.
-    HoldsMore(Reverse<u64>),
+/// Whether a client that last moved at `since_ns` counts as stalled. Both times are in nanoseconds.
+#[must_use]
+pub const fn has_stalled(since_ns: u64, now_ns: u64) -> bool {
+    now_ns.saturating_sub(since_ns) >= STALLED_NS
 }
 
 /// Something that can be evicted, with the units of its lease.
-type Output = (u64, Rc<dyn Evictable>);
-
 struct Victim {
-    reason: Reason,
     units: u64,
     output: Rc<dyn Evictable>,
+}
+
+/// What another caller can lose although it has not stalled.
+struct Rival {
+    /// Its units, less those of the victims that are chosen.
+    held: u64,
+    /// The largest is last.
+    victims: Vec<Victim>,
 }
 
 impl Lease {
@@ -102,85 +102,105 @@ impl Lease {
 }
 
 impl State {
-    /// What the lease `id` of `caller` may evict: the caller's own, and that of others.
+    /// What the lease `id` of `caller` may evict: the caller's own, and that of others. Each list is in the order of eviction.
     fn plan_eviction(&self, caller: &Holder, id: u64, needed: u64, now_ns: u64) -> [Vec<Victim>; 2] {
-        let has_lasted = |since_ns: u64, duration_ns| now_ns.saturating_sub(since_ns) >= duration_ns;
-        let wanted = self.held_by(caller).saturating_add(needed);
-        let (mut own, mut others) = (Vec::new(), Vec::new());
-        for (holder, outputs) in self.evictable_by(caller, id) {
-            let held = self.held_by(holder);
-            let patience_ns = if holder == caller {
-                STALLED_NS
-            } else {
-                self.patience_ns(&outputs, now_ns)
-            };
-            for (units, output) in outputs {
-                let (patience_ns, holds_more) = match output.transfer_begun_ns() {
-                    Some(begun_ns) => (STALLED_NS, held > wanted && has_lasted(begun_ns, STALLED_NS)),
-                    None => (patience_ns, held > wanted && self.is_large(held)),
-                };
-                let reason = match output.unread_since_ns() {
-                    Some(since_ns) if has_lasted(since_ns, patience_ns) => Reason::Stalled { since_ns },
-                    _ if holds_more => Reason::HoldsMore(Reverse(held)),
-                    _ => continue,
-                };
-                let group = if holder == caller { &mut own } else { &mut others };
-                group.push(Victim {
-                    reason,
-                    units,
-                    output,
-                });
+        let (mut own, mut others, mut rivals) = (Vec::new(), Vec::new(), Vec::new());
+        for (holder, victims) in self.evictable_by(caller, id) {
+            if holder == caller {
+                own = split_stalled(victims, STALLED_NS, now_ns).0;
+                continue;
             }
+            let patience_ns = self.patience_ns(&victims, now_ns);
+            let (mut stalled, moving) = split_stalled(victims, patience_ns, now_ns);
+            rivals.push(self.rival(self.held_by(holder) - units_of(&stalled), moving, now_ns));
+            others.append(&mut stalled);
         }
-        if self.room_after(caller, units_of(&own), 0) >= needed {
-            others.clear();
-        } else if self.room_after(caller, units_of(&own), units_of(&others)) < needed {
-            return Default::default();
+        for stalled in [&mut own, &mut others] {
+            stalled.sort_by_key(|victim| victim.output.unread_since_ns());
         }
-        [own, others].map(|mut group| {
-            // The largest first, so that few clients lose anything.
-            group.sort_by_key(|victim| (victim.reason, Reverse(victim.units)));
-            group
-        })
+        let (own_units, mut other_units) = (units_of(&own), units_of(&others));
+        if self.room_after(caller, own_units, 0) >= needed {
+            return [own, Vec::new()];
+        }
+        // The list ends as soon as it is enough. A half-sent frame gives way late, and nobody behind it must pay for that.
+        let wanted = self.held_by(caller).saturating_add(needed);
+        while self.room_after(caller, own_units, other_units) < needed {
+            let largest = rivals
+                .iter_mut()
+                .filter(|rival| rival.held > wanted && !rival.victims.is_empty())
+                .max_by_key(|rival| rival.held);
+            let Some(victim) = largest.and_then(Rival::lose_largest) else {
+                return Default::default();
+            };
+            other_units += victim.units;
+            others.push(victim);
+        }
+        [own, others]
     }
 
     /// All that the lease `id` of `caller` could evict if it had a reason, by its holder.
-    fn evictable_by(&self, caller: &Holder, id: u64) -> BTreeMap<&Holder, Vec<Output>> {
-        let mut outputs: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    fn evictable_by(&self, caller: &Holder, id: u64) -> BTreeMap<&Holder, Vec<Victim>> {
+        let mut victims: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for (other, entry) in &self.entries {
             if *other != id
                 && (entry.caller.is_guest || !caller.is_guest)
                 && let Some(output) = entry.output.as_ref().and_then(Weak::upgrade)
             {
-                outputs
+                let units = entry.units;
+                victims
                     .entry(&entry.caller)
                     .or_default()
-                    .push((entry.units, output));
+                    .push(Victim { units, output });
             }
         }
-        outputs
+        victims
     }
 
-    /// How long the readers among one caller's `outputs` may stall before others evict them. A caller that leaves more
+    /// How long the readers among one caller's `victims` may stall before others evict them. A caller that leaves more
     /// than half of its quota unread is the cause of the shortage, and gets little patience.
-    fn patience_ns(&self, outputs: &[Output], now_ns: u64) -> u64 {
-        let is_stalled = |since_ns| now_ns.saturating_sub(since_ns) >= STALLED_NS;
-        let unread = outputs.iter().filter(|(_, output)| {
-            output.transfer_begun_ns().is_none() && output.unread_since_ns().is_some_and(is_stalled)
+    fn patience_ns(&self, victims: &[Victim], now_ns: u64) -> u64 {
+        let unread = victims.iter().filter(|Victim { output, .. }| {
+            let since_ns = output.unread_since_ns();
+            output.transfer_begun_ns().is_none()
+                && since_ns.is_some_and(|since_ns| has_stalled(since_ns, now_ns))
         });
-        if unread.map(|(units, _)| units).sum::<u64>() > self.capacity / Pool::QUOTAS / 2 {
+        if unread.map(|victim| victim.units).sum::<u64>() > self.capacity / Pool::QUOTAS / 2 {
             STALLED_NS
         } else {
             STALLED_FOR_OTHERS_NS
         }
     }
 
-    /// Whether a caller that has `held` units can lose a reader that has not stalled. In a pool that is full of ordinary
-    /// users, such an eviction would only make them take turns at reconnecting.
-    fn is_large(&self, held: u64) -> bool {
+    /// A caller that has `held` units can lose a transfer that is not new. Only a large caller can lose a reader: in a pool
+    /// that is full of ordinary users, that would only make them take turns at reconnecting.
+    fn rival(&self, held: u64, mut victims: Vec<Victim>, now_ns: u64) -> Rival {
         let average = self.used / self.by_caller.len().max(1) as u64;
-        held > self.capacity / SMALL_PART && held >= average
+        let is_large = held > self.capacity / SMALL_PART && held >= average;
+        victims.retain(|victim| {
+            let begun_ns = victim.output.transfer_begun_ns();
+            begun_ns.map_or(is_large, |begun_ns| now_ns.saturating_sub(begun_ns) >= STALLED_NS)
+        });
+        victims.sort_by_key(|victim| victim.units);
+        Rival { held, victims }
     }
+}
+
+impl Rival {
+    /// Gives up its largest victim, so that few clients lose anything.
+    fn lose_largest(&mut self) -> Option<Victim> {
+        let victim = self.victims.pop()?;
+        self.held -= victim.units;
+        Some(victim)
+    }
+}
+
+/// Returns the `victims` that have stalled for too long, and the others. `patience_ns` is that time for a reader.
+fn split_stalled(victims: Vec<Victim>, patience_ns: u64, now_ns: u64) -> (Vec<Victim>, Vec<Victim>) {
+    victims.into_iter().partition(|Victim { output, .. }| {
+        let patience_ns = output.transfer_begun_ns().map_or(patience_ns, |_| STALLED_NS);
+        let since_ns = output.unread_since_ns();
+        since_ns.is_some_and(|since_ns| now_ns.saturating_sub(since_ns) >= patience_ns)
+    })
 }
 
 fn units_of(victims: &[Victim]) -> u64 {
@@ -305,6 +325,29 @@ mod tests {
         ];
         assert_eq!(ask(&readers, 500, 0), (true, vec![950, 300, 50, 950, 100]));
         assert_eq!(ask(&readers, 1_000, 0), (false, vec![950, 300, 700, 950, 100]));
+    }
+
+    #[test]
+    fn the_callers_that_hold_most_take_turns_at_losing_a_stream() {
+        let readers = [[("b", 250, None); 4], [("c", 240, None); 4]].concat();
+        let readers = [&readers[..], &[("calls", 1_000, None), ("d", 40, None)]].concat();
+        let (is_served, left) = ask(&readers, 380, 0);
+        assert!(is_served);
+        assert_eq!(
+            [&left[..4], &left[4..8]].map(|units| units.iter().sum::<u64>()),
+            [800, 770]
+        );
+    }
+
+    #[test]
+    fn a_smaller_caller_does_not_pay_while_the_half_sent_frames_of_a_larger_one_stay() {
+        let mut readers = vec![("honest", 600, None)];
+        readers.extend([("b", HALF_SENT, Some(0)); 20]);
+        readers.extend([("calls 1", 1_000, None), ("calls 2", 300, None), ("d", 100, None)]);
+        for (most, is_served) in [(Eviction::Queue, false), (Eviction::All, true)] {
+            let (served, left) = ask_at_most(most, &readers, 200, 5);
+            assert_eq!((served, left[0]), (is_served, 600));
+        }
     }
 
     #[test]

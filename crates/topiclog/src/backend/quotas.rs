@@ -269,8 +269,12 @@ impl<P: Platform> Backend<P> {
         context: &CallContext,
     ) -> bool {
         let mut slot = self.lease(&self.quotas().waiting_calls, context);
+        if !slot.try_resize(1, 0) {
+            // Otherwise those who fill the memory could also fill the slots, and never be evicted.
+            return attempt(Some(Eviction::All));
+        }
         let mut waited_ms = 0;
-        while waited_ms < WAIT_MS_MAX && slot.try_resize(1, 0) {
+        while waited_ms < WAIT_MS_MAX {
             let pause_ms = (waited_ms / 2).clamp(2, BACKOFF_MS_MAX);
             self.platform.delay(pause_ms).await;
             waited_ms += pause_ms;

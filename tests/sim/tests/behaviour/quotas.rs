@@ -5,6 +5,7 @@ use std::{cell::Cell, rc::Rc};
 use bytes::Bytes;
 use conclave_envelope::request::publish::ENVELOPES_MAX;
 use conclave_grpc_web::{Code, Status};
+use conclave_limits::Lease;
 use conclave_proto::{
     Rpc as _,
     conclave::internal::v1::from_shard,
@@ -302,21 +303,27 @@ fn callers_that_fill_the_memory_with_uploads_lose_one_to_a_smaller_call_whether_
     }
 }
 
-#[test]
-fn callers_that_fill_the_memory_with_open_streams_lose_one_to_a_smaller_call() {
-    let world = World::new(1);
-    let backend = world.client();
-    let mut streams = ["eve", "mallory", "trudy"].map(|name| open(&world, &backend, name));
+/// Fills the memory. Of all callers, the one of the second stream holds most.
+fn fill_with_streams(world: &World, backend: &Rc<Backend<Worker>>) -> ([Duplex; 3], Vec<Lease>) {
+    let mut streams = ["eve", "mallory", "trudy"].map(|name| open(world, backend, name));
     for (stream, updates) in streams.iter_mut().zip([2, 3, 2]) {
         for update in 1..=updates {
             let adds = (0..8_000).map(|n| query_of(&group_topic(&group(update * 8_000 + n)), 0));
             stream.update(update.into(), adds.collect(), &[]);
-            assert_eq!(stream.frames(&world).1, None);
+            assert_eq!(stream.frames(world).1, None);
         }
     }
     // Many more topics would fill the rest too, but slowly.
     let leases = (0..).map(|n| backend.memory(&by(&format!("user {n}"))));
-    let _rest = Vec::from_iter(leases.map_while(|mut lease| lease.try_resize(410_000, 0).then_some(lease)));
+    let rest = leases.map_while(|mut lease| lease.try_resize(410_000, 0).then_some(lease));
+    (streams, rest.collect())
+}
+
+#[test]
+fn callers_that_fill_the_memory_with_open_streams_lose_one_to_a_smaller_call() {
+    let world = World::new(1);
+    let backend = world.client();
+    let (mut streams, _rest) = fill_with_streams(&world, &backend);
     let honest = upload(&world, &backend, "alice", [200_000; 2], 0);
     assert_eq!(honest(), None);
     world.advance_ms(1_100);
@@ -327,6 +334,21 @@ fn callers_that_fill_the_memory_with_open_streams_lose_one_to_a_smaller_call() {
         ending.and_then(Result::err).map(|status| category(&status))
     });
     assert_eq!(endings, [None, Some("memory".to_owned()), None]);
+}
+
+#[test]
+fn callers_that_take_all_slots_for_waiting_do_not_prevent_an_eviction() {
+    let world = World::new(1);
+    let backend = world.client();
+    let _full = fill_with_streams(&world, &backend);
+    let wait = |name: String| {
+        let backend = Rc::clone(&backend);
+        world.start(async move { backend.acquire_for_request(4_000_000, &by(&name)).await })
+    };
+    let _waiting = Vec::from_iter((0..900).map(|n| wait(format!("waiter {n}"))));
+    world.settle();
+    let honest = upload(&world, &backend, "alice", [200_000; 2], 0);
+    assert_eq!(honest(), Some(Ok(200_000)));
 }
 
 // API-254

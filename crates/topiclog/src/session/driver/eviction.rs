@@ -2,7 +2,7 @@
 
 use std::{cell::RefCell, ops::Deref};
 
-use conclave_limits::{Evictable, Eviction};
+use conclave_limits::{Evictable, Eviction, has_stalled};
 
 use super::Shared;
 use crate::{platform::Platform, status::busy};
@@ -36,8 +36,8 @@ impl<P: Platform> Evictable for SharedCell<P> {
         };
         let not_reading = shared.session.output.give_up();
         let failure = match shared.session.memory.unread_since_ns() {
-            Some(_) => not_reading,
-            None => busy("memory"),
+            Some(since_ns) if has_stalled(since_ns, shared.platform.now_ns()) => not_reading,
+            _ => busy("memory"),
         };
         shared.failure.get_or_insert(failure);
         shared.is_over = true;
