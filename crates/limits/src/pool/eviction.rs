@@ -47,7 +47,11 @@ pub trait Evictable {
 /// Whether a client that last moved at `since_ns` counts as stalled. Both times are in nanoseconds.
 #[must_use]
 pub const fn has_stalled(since_ns: u64, now_ns: u64) -> bool {
-    now_ns.saturating_sub(since_ns) >= STALLED_NS
+    has_lasted(since_ns, STALLED_NS, now_ns)
+}
+
+const fn has_lasted(since_ns: u64, duration_ns: u64, now_ns: u64) -> bool {
+    now_ns.saturating_sub(since_ns) >= duration_ns
 }
 
 /// Something that can be evicted, with the units of its lease.
@@ -178,7 +182,7 @@ impl State {
         let is_large = held > self.capacity / SMALL_PART && held >= average;
         victims.retain(|victim| {
             let begun_ns = victim.output.transfer_begun_ns();
-            begun_ns.map_or(is_large, |begun_ns| now_ns.saturating_sub(begun_ns) >= STALLED_NS)
+            begun_ns.map_or(is_large, |begun_ns| has_lasted(begun_ns, STALLED_NS, now_ns))
         });
         victims.sort_by_key(|victim| victim.units);
         Rival { held, victims }
@@ -199,7 +203,7 @@ fn split_stalled(victims: Vec<Victim>, patience_ns: u64, now_ns: u64) -> (Vec<Vi
     victims.into_iter().partition(|Victim { output, .. }| {
         let patience_ns = output.transfer_begun_ns().map_or(patience_ns, |_| STALLED_NS);
         let since_ns = output.unread_since_ns();
-        since_ns.is_some_and(|since_ns| now_ns.saturating_sub(since_ns) >= patience_ns)
+        since_ns.is_some_and(|since_ns| has_lasted(since_ns, patience_ns, now_ns))
     })
 }
 
