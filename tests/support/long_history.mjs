@@ -1,18 +1,24 @@
-// Writes a long certified history straight into a store. Sending ten thousand posts would take a quarter of an hour.
+// Writes long certified histories straight into a store. Sending ten thousand posts would take a quarter of an hour.
 
 /** @import { Page } from "playwright-core" */
 
 /** @typedef {{ payload: string, signatures: { protected: string }[] }} SignedMessage */
 
+/** The text of every post: 100 bytes. */
+export const POST_TEXT = "A post of ordinary length, as people write them. ".repeat(3).slice(0, 100);
+
+/** The posts of each conversation that are really sent. The first has another form, so the second is the one to copy. */
+const POSTS_SENT = 2;
+
 /**
- * Runs in a page. Appends `posts` posts to the store `reader`, as copies of its last post with new ids and real signatures.
+ * Runs in a page. Appends `posts` posts to conversations of the store `reader`, as copies of their last posts with new ids and real
+ * signatures.
  *
- * Both stores must be closed. `reader` must hold one conversation, with the agent of `writer`, who sent the last of at least two
- * posts. The writer's store is not changed, so that agent must not be opened again.
- * `last` is the exported line of that post.
- * @param {{ reader: string, writer: string, posts: number, last: string }} options
+ * All stores must be closed. `last` is the exported line of a conversation's last post, and `writer` is the store of its author. That
+ * store is not changed, so its agent must not be opened again.
+ * @param {{ reader: string, posts: number, conversations: { writer: string, last: string }[] }} options
  */
-async function lengthenHistory({ reader, writer, posts, last }) {
+async function lengthenHistories({ reader, posts, conversations }) {
   const POSTS_A_TRANSACTION = 200;
   const TOKEN_AT = 65;
   const POST_ID_AT = 111;
@@ -32,13 +38,16 @@ async function lengthenHistory({ reader, writer, posts, last }) {
   /** @param {string} id */
   const bytesOf = (id) => decode(id.slice(4));
   /** @param {string} artifact @param {...Uint8Array} parts */
-  const digest = async (artifact, ...parts) =>
-    new Uint8Array(
-      await crypto.subtle.digest(
-        "SHA-256",
-        Uint8Array.from([utf8(`org.social-harness/client/v2/${artifact}\0`), ...parts].flatMap((part) => [...part])),
-      ),
-    );
+  async function digest(artifact, ...parts) {
+    const all = [utf8(`org.social-harness/client/v2/${artifact}\0`), ...parts];
+    const joined = new Uint8Array(all.reduce((sum, { length }) => sum + length, 0));
+    let at = 0;
+    for (const part of all) {
+      joined.set(part, at);
+      at += part.length;
+    }
+    return new Uint8Array(await crypto.subtle.digest("SHA-256", joined));
+  }
   /** @param {string} prefix @param {string} artifact @param {unknown} value */
   const hash = async (prefix, artifact, value) => prefix + encode(await digest(artifact, json(value)));
   /** @template T @param {IDBRequest<T>} request @returns {Promise<T>} */
@@ -51,7 +60,8 @@ async function lengthenHistory({ reader, writer, posts, last }) {
   const read = async (database, table, key) =>
     parse(await done(database.transaction(table).objectStore(table).get(key)));
 
-  const databases = await Promise.all([reader, writer].map((name) => done(indexedDB.open(name))));
+  const names = [reader, ...conversations.map(({ writer }) => writer)];
+  const databases = await Promise.all(names.map((name) => done(indexedDB.open(name))));
   const keys = new Map();
   for (const database of databases) {
     const seed = await hostOf(database.name)
@@ -64,15 +74,8 @@ async function lengthenHistory({ reader, writer, posts, last }) {
     );
   }
 
-  // The last post is the template. Spreading keeps the order of members, so the JSON stays canonical.
   const [store] = databases;
-  const state = await read(store, "conversation_state", IDBKeyRange.lowerBound([]));
   const deliveries = await read(store, "sequences", ["delivery"]);
-  const id = state.conversation_id;
-  const { actionCertifiedRecord: template, durabilityCertificate } = JSON.parse(last);
-  const lastRow = await done(
-    store.transaction("certified_records").objectStore("certified_records").get([id, state.head_ordinal]),
-  );
 
   /** Signs a member's statement again, about `subject`. @param {SignedMessage} message @param {string} subject */
   async function signAgain({ payload, signatures: [header] }, subject) {
@@ -84,66 +87,103 @@ async function lengthenHistory({ reader, writer, posts, last }) {
     return new Uint8Array(await crypto.subtle.sign("Ed25519", keys.get(claims.senderAgentId), signed));
   }
 
-  /** Returns the next row: the last one with new ids and signatures. `store/rows/certified.rs` has its layout. */
-  async function nextRow() {
-    const postId = random();
-    const previousRecordHash = state.head_record_hash;
-    const postIntent = { ...template.recordCore.action.postIntent, postId: `pst_${encode(postId)}` };
-    const postIntentHash = await hash("pit_", "post-intent", postIntent);
-    const action = { ...template.recordCore.action, postIntent, postIntentHash, previousRecordHash };
-    const actionHash = await hash("ach_", "action", action);
-    const recordHash = await hash("rch_", "record", { ...template.recordCore, action, actionHash });
-    Object.assign(state, { head_record_hash: recordHash, head_ordinal: state.head_ordinal + 1 });
-    const row = lastRow.slice();
-    row.set(bytesOf(recordHash));
-    row.set(random(), TOKEN_AT);
-    new DataView(row.buffer).setBigUint64(TOKEN_AT + 32, BigInt(deliveries.next++));
-    row.set([...postId, ...bytesOf(previousRecordHash)], POST_ID_AT);
-    const signatures = await Promise.all([
-      ...template.actionCertificate.signatures.map((/** @type {SignedMessage} */ one) => signAgain(one, actionHash)),
-      ...durabilityCertificate.votes.map((/** @type {SignedMessage} */ one) => signAgain(one, recordHash)),
-    ]);
-    for (const [index, signature] of signatures.entries()) row.set(signature, row.length - SIGNATURES_FROM_END[index]);
-    return row;
+  /** The last post is the template. Spreading keeps the order of members, so the JSON stays canonical. @param {string} last */
+  async function lengthen(last) {
+    const { actionCertifiedRecord: template, durabilityCertificate } = JSON.parse(last);
+    const id = template.recordCore.action.conversationId;
+    const state = await read(store, "conversation_state", [id]);
+    const lastRow = await done(
+      store.transaction("certified_records").objectStore("certified_records").get([id, state.head_ordinal]),
+    );
+
+    /** Returns the next row: the last one with new ids and signatures. `store/rows/certified.rs` has its layout. */
+    async function nextRow() {
+      const postId = random();
+      const previousRecordHash = state.head_record_hash;
+      const postIntent = { ...template.recordCore.action.postIntent, postId: `pst_${encode(postId)}` };
+      const postIntentHash = await hash("pit_", "post-intent", postIntent);
+      const action = { ...template.recordCore.action, postIntent, postIntentHash, previousRecordHash };
+      const actionHash = await hash("ach_", "action", action);
+      const recordHash = await hash("rch_", "record", { ...template.recordCore, action, actionHash });
+      Object.assign(state, { head_record_hash: recordHash, head_ordinal: state.head_ordinal + 1 });
+      const row = lastRow.slice();
+      row.set(bytesOf(recordHash));
+      row.set(random(), TOKEN_AT);
+      new DataView(row.buffer).setBigUint64(TOKEN_AT + 32, BigInt(deliveries.next++));
+      row.set([...postId, ...bytesOf(previousRecordHash)], POST_ID_AT);
+      const signatures = await Promise.all([
+        ...template.actionCertificate.signatures.map((/** @type {SignedMessage} */ one) => signAgain(one, actionHash)),
+        ...durabilityCertificate.votes.map((/** @type {SignedMessage} */ one) => signAgain(one, recordHash)),
+      ]);
+      for (const [index, signature] of signatures.entries())
+        row.set(signature, row.length - SIGNATURES_FROM_END[index]);
+      return row;
+    }
+
+    for (let left = posts; left > 0; left -= POSTS_A_TRANSACTION) {
+      const rows = new Map();
+      while (rows.size < Math.min(left, POSTS_A_TRANSACTION)) rows.set(state.head_ordinal + 1, await nextRow());
+      const transaction = store.transaction(store.objectStoreNames, "readwrite");
+      for (const [ordinal, row] of rows) transaction.objectStore("certified_records").put(row, [id, ordinal]);
+      transaction.objectStore("conversation_state").put(json(state), [id]);
+      transaction.objectStore("sequences").put(json(deliveries), ["delivery"]);
+      await new Promise((resolve, reject) => {
+        transaction.oncomplete = resolve;
+        transaction.onabort = () => reject(transaction.error);
+      });
+    }
   }
 
-  for (let left = posts; left > 0; left -= POSTS_A_TRANSACTION) {
-    const rows = new Map();
-    while (rows.size < Math.min(left, POSTS_A_TRANSACTION)) rows.set(state.head_ordinal + 1, await nextRow());
-    const transaction = store.transaction(store.objectStoreNames, "readwrite");
-    for (const [ordinal, row] of rows) transaction.objectStore("certified_records").put(row, [id, ordinal]);
-    transaction.objectStore("conversation_state").put(json(state), [id]);
-    transaction.objectStore("sequences").put(json(deliveries), ["delivery"]);
-    await new Promise((resolve, reject) => {
-      transaction.oncomplete = resolve;
-      transaction.onabort = () => reject(transaction.error);
-    });
-  }
+  // Side by side, because each digest and signature waits for another thread.
+  await Promise.all(conversations.map(({ last }) => lengthen(last)));
   for (const database of databases) database.close();
 }
 
 /**
- * Gives a new agent a store of its name with a conversation of `posts` posts, at least two. `page` is of the deployment's origin.
+ * Runs in a page. New agents send the first posts of each conversation, and the reader reads them. Returns the exported line of each
+ * conversation's last post.
+ * @param {{ url: string, reader: string, writers: string[], texts: string[] }} options
+ */
+async function beginConversations({ url, reader, writers, texts }) {
+  const { Endpoint, withContext } = await import("/client/index.js");
+  /** @param {string} name */
+  const open = (name) => Endpoint.open({ url, name, storageName: name, worker: false });
+  const endpoint = await open(reader);
+  const messages = endpoint.messages()[Symbol.asyncIterator]();
+  const conversations = [];
+  for (const writer of writers) {
+    const author = await open(writer);
+    await endpoint.accept(author.address);
+    for (const text of texts) {
+      await author.send(endpoint.address, withContext(text, { at: await author.checkedNow(), after: null }));
+      await (await messages.next()).value?.acknowledge();
+    }
+    const lines = (await (await endpoint.export(author.address, { ending: false })).text()).split("\n");
+    conversations.push({ writer, last: String(lines.findLast((line) => line.startsWith('{"actionCertifiedRecord"'))) });
+    await author.close();
+  }
+  await endpoint.close();
+  return conversations;
+}
+
+/**
+ * Gives a new agent a store of its name, with `conversations` conversations of two. Each has `posts` acknowledged posts of the other
+ * member, at least two. Returns their addresses. The origin of `page` must serve the client under `/client/`.
  * @param {Page} page @param {string} reader @param {number} posts
  */
-export async function writeLongHistory(page, reader, posts) {
-  const writer = `${reader}-writer`;
-  const last = await page.evaluate(
-    async (names) => {
-      const { Endpoint } = await import("/client/index.js");
-      const endpoints = await Promise.all(
-        names.map((name) => Endpoint.open({ url: location.origin, name, storageName: name })),
-      );
-      const messages = endpoints[0].messages()[Symbol.asyncIterator]();
-      for (const text of ["the first post", "a post of ordinary length, as people write them"]) {
-        await endpoints[1].send(`agent:${names[0]}`, text);
-        await (await messages.next()).value?.acknowledge();
-      }
-      const exported = await (await endpoints[0].export(`agent:${names[1]}`, { ending: false })).text();
-      for (const endpoint of endpoints) await endpoint.close();
-      return String(exported.split("\n").findLast((line) => line.startsWith('{"actionCertifiedRecord"')));
-    },
-    [reader, writer],
-  );
-  await page.evaluate(lengthenHistory, { reader, writer, posts: posts - 2, last });
+export async function writeLongHistory(
+  page,
+  reader,
+  posts,
+  { conversations = 1, url = new URL(page.url()).origin } = {},
+) {
+  const writers = Array.from({ length: conversations }, (_, index) => `${reader}-writer-${index}`);
+  const begun = await page.evaluate(beginConversations, {
+    url,
+    reader,
+    writers,
+    texts: Array(POSTS_SENT).fill(POST_TEXT),
+  });
+  await page.evaluate(lengthenHistories, { reader, posts: posts - POSTS_SENT, conversations: begun });
+  return writers.map((writer) => `agent:${writer}`);
 }

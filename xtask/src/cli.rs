@@ -264,6 +264,8 @@ pub(crate) struct SimOptions {
 /// A group of benchmarks.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, ValueEnum)]
 pub(crate) enum Family {
+    /// A page in Chromium: its start with a long history, missed posts, and the cost of its views. Linux only.
+    Browser,
     /// Endpoints in Node: the CPU time and bytes of a post, missed posts, a broadcast, and the start with a long history.
     Node,
     /// Network trips of posts and of opening, in Chromium on a slow link. Set CONCLAVE_TIMELINE=1 to see every call.

@@ -36,6 +36,7 @@ impl Family {
     /// Returns the name of the family's script and table.
     fn name(self) -> &'static str {
         match self {
+            Self::Browser => "browser",
             Self::Node => "node",
             Self::Trips => "trips",
             Self::Approvals => "approvals",
@@ -59,7 +60,7 @@ impl Family {
         match self {
             Self::Publish | Self::Query | Self::Streams | Self::Push | Self::Growth => &[Part::Worker],
             Self::Approvals | Self::Objects | Self::Sockets => &[Part::Worker, Part::Client],
-            Self::Node | Self::Trips => &[Part::Worker, Part::Client, Part::Site],
+            Self::Browser | Self::Node | Self::Trips => &[Part::Worker, Part::Client, Part::Site],
         }
     }
 }
@@ -108,7 +109,7 @@ fn measure(workspace: &Workspace, tools: &Tools, family: Family, quick: bool) ->
     progress::step(format_args!("bench {name}"));
     let mut command = tools.node();
     command.arg(workspace.path(format!("tests/bench/{name}.mjs")));
-    if matches!(family, Family::Node | Family::Trips) {
+    if matches!(family, Family::Browser | Family::Node | Family::Trips) {
         command.env(Browser::Chromium.variable(), Browser::Chromium.find_or_install()?);
     }
     command.args(quick.then_some("--quick")).stdout(Stdio::piped());

@@ -1,0 +1,95 @@
+// Prints where a page and its worker spend their time, from V8's sampling profiler. It records a trace, as DevTools does, because a
+// trace also has the first moments of a worker that starts meanwhile.
+
+import fs from "node:fs";
+import path from "node:path";
+import { root } from "../../support/project.mjs";
+
+export const isProfiled = Boolean(process.env.CONCLAVE_BENCH_PROFILE);
+
+const CATEGORIES = [
+  "disabled-by-default-v8.cpu_profiler",
+  "devtools.timeline",
+  "disabled-by-default-devtools.timeline",
+  "v8.execute",
+];
+const FOLDER = path.join(root, "target/profiles");
+const FUNCTIONS_SHOWN = 25;
+/** A thread with less work in the client's code belongs to the browser's own pages. */
+const SHOWN_FROM_MS = 5;
+
+const THREADS = { CrRendererMain: "the page", "DedicatedWorker thread": "a worker" };
+
+function kindOf({ functionName, url, codeType }) {
+  if (functionName.startsWith("(")) return functionName;
+  if (codeType === "wasm" || url?.endsWith(".wasm")) return "wasm";
+  return url ? "JavaScript" : "the browser's functions";
+}
+
+function nameOf(frame) {
+  const kind = kindOf(frame);
+  if (kind === "JavaScript")
+    return `${frame.functionName || "(anonymous)"}  ${path.basename(frame.url)}:${frame.lineNumber + 1}`;
+  return frame.functionName.replace(/::h[0-9a-f]{16}|\[[0-9a-f]{16}\]/g, "").slice(0, 160);
+}
+
+/** Returns each thread's name and samples. A sample has its milliseconds, and its stack from the innermost frame. */
+function threadsOf(events) {
+  const named = (name) => events.filter((event) => event.name === name);
+  const chunks = Map.groupBy(named("ProfileChunk"), ({ pid, id }) => `${pid} ${id}`);
+  return named("Profile").map(({ pid, tid, id }) => {
+    const stacks = new Map();
+    const samples = [];
+    for (const { args } of chunks.get(`${pid} ${id}`) ?? []) {
+      const { cpuProfile: { nodes = [], samples: ids = [] } = {}, timeDeltas } = args.data;
+      for (const node of nodes) stacks.set(node.id, node.parent ? [node.callFrame, ...stacks.get(node.parent)] : []);
+      samples.push(...ids.map((node, at) => ({ stack: stacks.get(node), ms: timeDeltas[at] / 1_000 })));
+    }
+    const name = named("thread_name").find((event) => event.pid === pid && event.tid === tid)?.args.name;
+    return { name: THREADS[name] ?? name, samples: samples.filter(({ stack }) => stack.length > 0) };
+  });
+}
+
+/** One line for each name with its milliseconds, largest first. `namesOf` says for which names an item counts. */
+function ranking(items, namesOf) {
+  const sums = new Map();
+  for (const item of items) for (const name of new Set(namesOf(item))) sums.set(name, (sums.get(name) ?? 0) + item.ms);
+  return [...sums]
+    .sort(([, one], [, other]) => other - one)
+    .slice(0, FUNCTIONS_SHOWN)
+    .map(([name, ms]) => `${ms.toFixed(0).padStart(8)} ms  ${name}`);
+}
+
+function describe({ name, samples }) {
+  const ours = samples.filter(({ stack }) => stack.some(({ url }) => url?.startsWith("http")));
+  if (ours.reduce((sum, { ms }) => sum + ms, 0) < SHOWN_FROM_MS) return [];
+  return [
+    `${name}:`,
+    ...ranking(samples, ({ stack }) => [kindOf(stack[0])]),
+    `${name}, the functions' own time:`,
+    ...ranking(ours, ({ stack }) => [nameOf(stack[0])]),
+    `${name}, with the functions that they call:`,
+    ...ranking(ours, ({ stack }) => stack.map(nameOf)),
+  ];
+}
+
+/**
+ * Returns the result of `work`, which has the CPU time of the browser's `processes`. If `CONCLAVE_BENCH_PROFILE` is set and there is a
+ * title `what`, also prints a profile and keeps its trace.
+ */
+export async function profiled(what, browser, work) {
+  if (!isProfiled || !what) return work();
+  const file = path.join(FOLDER, `${what.replaceAll(/\W+/g, "-")}.json`);
+  fs.mkdirSync(FOLDER, { recursive: true });
+  await browser.startTracing(undefined, { path: file, categories: CATEGORIES });
+  const result = await work();
+  const { traceEvents } = JSON.parse(await browser.stopTracing());
+  const lines = [
+    `profile of ${what} (${path.relative(root, file)})`,
+    "CPU time of the processes, the profiler included:",
+    ...ranking(result.processes, ({ type }) => [type]),
+    ...threadsOf(traceEvents).flatMap(describe),
+  ];
+  console.error(`${lines.join("\n")}\n`);
+  return result;
+}

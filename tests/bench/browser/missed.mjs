@@ -1,0 +1,60 @@
+// How long a member who returns waits for the newest of the posts that it has missed.
+
+import assert from "node:assert/strict";
+import { isQuick, reportTurns, reportValue } from "../support/figures.mjs";
+import { median } from "../support/load.mjs";
+import { Peers, textOf } from "./peers.mjs";
+
+const MISSED = Number(process.env.CONCLAVE_BENCH_POSTS ?? (isQuick ? 30 : 300));
+const TURNS = isQuick ? 1 : 3;
+
+async function missedAmong(size, browser, machine) {
+  const name = `returner-of-${size}`;
+  const peers = await Peers.start(machine, name, size - 1);
+  const app = { name, address: peers.address };
+  {
+    await using tab = await browser.newTab();
+    await tab.load(app);
+    await peers.begin(tab);
+    await tab.call("hasRead", peers.posts);
+  }
+
+  async function returnAfter(count, title) {
+    // One of two certifies nothing alone.
+    await peers.post(count, { until: size === 2 ? "stored" : "certified" });
+    await peers.settled();
+    await using tab = await browser.newTab();
+    const newest = textOf(peers.posts);
+    const result = await browser.measure(title, async () => {
+      await tab.load({ ...app, newest });
+      return { shown: await tab.call("firstShown"), read: await tab.call("hasRead", peers.posts) };
+    });
+    assert.deepEqual([result.shown.newest, result.read.newest], [newest, newest]);
+    // The next start must find nothing left to do.
+    await peers.settled();
+    await tab.call("started", 1);
+    assert.equal(await tab.call("unacknowledged"), 0);
+    return result;
+  }
+
+  const what = `${MISSED} missed posts of ${size} members`;
+  const turns = [];
+  while (turns.length < TURNS)
+    turns.push([await returnAfter(0), await returnAfter(MISSED, turns.length === TURNS - 1 && what)]);
+  const pairs = turns.map((turn) => turn.map(({ shown }) => shown.ms));
+  reportTurns(`until the newest of ${what} shows, over a start with none missed`, pairs, "ms", 2);
+  const reads = turns.map(([, { read }]) => read);
+  reportValue(`until all ${what} show as certified and read`, Math.round(median(reads.map(({ ms }) => ms))), "ms");
+  reportValue(
+    `the page's longest task during ${what}; 0 if none takes 50 ms`,
+    Math.max(...reads.map(({ longestTaskMs }) => longestTaskMs)),
+    "ms",
+  );
+}
+
+export async function missed(browser, machine) {
+  for (const size of [2, 4]) {
+    await missedAmong(size, browser, machine);
+    await machine.stopChildren();
+  }
+}

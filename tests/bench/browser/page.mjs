@@ -1,0 +1,107 @@
+// The app that the benchmark loads. It opens an endpoint, subscribes to the list and to one conversation, and marks that as read.
+// It draws nothing, because that cost is the app's own. Times are in milliseconds since the navigation began.
+
+import { conversation, conversations, Endpoint } from "client";
+
+/** `address` is the open conversation, and `newest` the text to wait for there. A `bare` page has no views, and acknowledges `messages()`. */
+const { options, address, newest, bare } = JSON.parse(new URLSearchParams(location.search).get("app"));
+
+const seen = { list: undefined, view: undefined, acknowledged: 0, longestTaskMs: 0 };
+let changed = Promise.withResolvers();
+
+function note(change) {
+  Object.assign(seen, change);
+  changed.resolve();
+  changed = Promise.withResolvers();
+}
+
+/** Resolves with the time at which `holds` is first true. */
+async function when(holds) {
+  for (;;) {
+    const error = seen.error ?? seen.list?.error ?? seen.view?.error;
+    if (error) throw error;
+    if (holds()) return performance.now();
+    await changed.promise;
+  }
+}
+
+const fail = (error) => note({ error });
+
+new PerformanceObserver((tasks) => {
+  seen.longestTaskMs = Math.max(seen.longestTaskMs, ...tasks.getEntries().map(({ duration }) => duration));
+}).observe({ type: "longtask", buffered: true });
+
+async function acknowledgeAll(endpoint) {
+  for await (const { acknowledge } of endpoint.messages()) {
+    await acknowledge();
+    note({ acknowledged: seen.acknowledged + 1 });
+  }
+}
+
+function subscribe(endpoint) {
+  conversations(endpoint).subscribe((list) => note({ list }));
+  const view = conversation(endpoint, address);
+  view.subscribe((snapshot) => {
+    note({ view: snapshot });
+    if (snapshot.unread > 0) view.markRead().catch(fail);
+  });
+}
+
+const opened = Endpoint.open(options);
+opened.then(bare ? acknowledgeAll : subscribe).catch(fail);
+
+const newestRow = () => seen.view?.rows.at(-1);
+const openLine = () => seen.list?.conversations.find((line) => line.address === address);
+const isLoaded = () => seen.list?.isLoading === false && seen.view?.isLoading === false;
+
+/** What the page shows now, for the benchmark's assertions. */
+const shown = () => ({
+  lines: seen.list.conversations.length,
+  rows: seen.view.rows.length,
+  newest: newestRow()?.text,
+  posts: newestRow()?.entry && newestRow().entry.position + 1,
+  unread: seen.view.unread,
+});
+
+const firstShown = when(() => isLoaded() && (newest === undefined || newestRow()?.text === newest)).then((ms) => ({
+  ms,
+  ...shown(),
+}));
+
+window.app = {
+  /** Resolves when the list and the conversation first show, with the text `newest` if there is one. */
+  firstShown: () => firstShown,
+
+  /** Resolves when the list has `lines` lines, every topic is read to its end, and nothing waits to be sent. */
+  async started(lines) {
+    const endpoint = await opened;
+    if (!bare) await when(() => isLoaded() && seen.list.conversations.length === lines);
+    await endpoint.settled({ quietMs: 0 });
+    return performance.now();
+  },
+
+  /** Resolves when the conversation has `posts` certified posts, and the view and the list show them as read. */
+  async hasRead(posts) {
+    const isListed = () => openLine()?.unread === 0 && openLine().last?.entry?.position === posts - 1;
+    const ms = await when(() => isLoaded() && shown().posts === posts && seen.view.unread === 0 && isListed());
+    return { ms, longestTaskMs: seen.longestTaskMs, ...shown() };
+  },
+
+  /** Resolves when a bare page has acknowledged `count` messages. */
+  hasAcknowledged: (count) => when(() => seen.acknowledged === count),
+
+  /** Sends a post, and resolves when it has left. */
+  async send(text) {
+    await (await opened).send(address, text, { until: "stored" });
+    await when(() => newestRow()?.text === text && newestRow().status === "sent");
+  },
+
+  registered: () => opened.then(() => undefined),
+
+  accept: async () => (await opened).accept(address),
+
+  /** Resolves with the number of unacknowledged messages. */
+  unacknowledged: async () => (await Array.fromAsync((await opened).inbox())).length,
+
+  close: async () => (await opened).close(),
+};

@@ -1,0 +1,131 @@
+// The browser of the agents that are measured. Nothing else runs in it meanwhile, so the CPU time of its processes is theirs.
+
+import fs from "node:fs";
+import path from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { chromium } from "playwright-core";
+import { LAUNCH } from "../../support/browser.mjs";
+import { temporaryFolder } from "../../support/deployment.mjs";
+import { writeLongHistory } from "../../support/long_history.mjs";
+import { cpuMs } from "../support/cpu.mjs";
+import { profiled } from "./cpu_profile.mjs";
+import { serveSite } from "./site.mjs";
+
+/** The browser is quiet when it uses at most `QUIET_CPU_MS` in `QUIET_MS`. */
+const QUIET_MS = 250;
+const QUIET_CPU_MS = 10;
+const QUIET_TRIES = 40;
+
+/** The longest wait for a page. The full check of the largest store takes minutes on a busy machine. */
+const CALL_MS = 20 * 60_000;
+
+/** One tab, which loads `page.mjs`. */
+class Tab {
+  #page;
+  #site;
+  #url;
+
+  constructor(page, site, url) {
+    this.#page = page;
+    this.#site = site;
+    this.#url = url;
+    page.on("pageerror", (error) => console.error(`uncaught in the page: ${error.stack}`));
+  }
+
+  /** Loads the app for the agent `name`. `options` are further options of `Endpoint.open`; `page.mjs` explains the others. */
+  async load({ name, options, ...rest }) {
+    const app = JSON.stringify({ options: { url: this.#url, name, storageName: name, ...options }, ...rest });
+    await this.#page.goto(`${this.#site}/?${new URLSearchParams({ app })}`, { timeout: CALL_MS });
+  }
+
+  /** Calls a function of the page's `app`. */
+  call(name, argument) {
+    const late = sleep(CALL_MS, undefined, { ref: false }).then(() => {
+      throw new Error(`the page has not answered \`${name}\``);
+    });
+    return Promise.race([late, this.#page.evaluate(([own, value]) => window.app[own](value), [name, argument])]);
+  }
+
+  async [Symbol.asyncDispose]() {
+    await this.call("close");
+    await this.#page.close();
+  }
+}
+
+export class ReadersBrowser {
+  #folder = temporaryFolder();
+  #url;
+  #site;
+  #context;
+  #session;
+
+  /** `url` is the deployment's. */
+  static async launch(url) {
+    const browser = new ReadersBrowser();
+    const folder = browser.#folder.path;
+    browser.#url = url;
+    browser.#site = await serveSite(path.join(folder, "site"));
+    // A profile in memory would make IndexedDB's durable transactions free.
+    browser.#context = await chromium.launchPersistentContext(path.join(folder, "profile"), LAUNCH);
+    browser.#session = await browser.#context.browser().newBrowserCDPSession();
+    return browser;
+  }
+
+  /** Gives a new agent `conversations` conversations with `posts` posts in all. Returns their addresses. */
+  async writeHistory(name, { posts, conversations }) {
+    const page = await this.#context.newPage();
+    await page.goto(`${this.#site.url}/empty.html`);
+    const addresses = await writeLongHistory(page, name, posts / conversations, { conversations, url: this.#url });
+    await page.close();
+    return addresses;
+  }
+
+  /** Opens an empty tab. */
+  async newTab() {
+    return new Tab(await this.#context.newPage(), this.#site.url, this.#url);
+  }
+
+  /**
+   * Waits until the browser is quiet, and runs `work`. Returns its result, with the CPU time of all processes, and the peak memory of
+   * the page's process, in which its worker runs too. With `CONCLAVE_BENCH_PROFILE`, prints a profile under the title `what`, if there is one.
+   */
+  async measure(what, work) {
+    await this.#quiet();
+    return profiled(what, this.#context.browser(), async () => {
+      const before = await this.#processes();
+      const result = await work();
+      const processes = await this.#usedSince(before);
+      const [page] = processes.filter(({ type }) => type === "renderer").sort((one, other) => other.ms - one.ms);
+      const [, peakKib] = /VmHWM:\s*(\d+)/.exec(fs.readFileSync(`/proc/${page.id}/status`, "latin1"));
+      return { ...result, processes, cpuMs: total(processes), peakMib: peakKib / 1_024 };
+    });
+  }
+
+  async #processes() {
+    const { processInfo } = await this.#session.send("SystemInfo.getProcessInfo");
+    return processInfo.map(({ id, type }) => ({ id, type, ms: cpuMs(id) ?? 0 }));
+  }
+
+  async #usedSince(before) {
+    const earlier = new Map(before.map(({ id, ms }) => [id, ms]));
+    return (await this.#processes()).map((one) => ({ ...one, ms: Math.max(0, one.ms - (earlier.get(one.id) ?? 0)) }));
+  }
+
+  /** A new tab and a closed one keep the browser busy for a while. That work would make the two sides of a ratio more alike. */
+  async #quiet() {
+    for (let tries = 0; tries < QUIET_TRIES; tries += 1) {
+      const before = await this.#processes();
+      await sleep(QUIET_MS);
+      if (total(await this.#usedSince(before)) <= QUIET_CPU_MS) return;
+    }
+    console.error("the browser does not become quiet, so the next CPU time is too high");
+  }
+
+  async [Symbol.asyncDispose]() {
+    await this.#context.close();
+    await this.#site.stop();
+    this.#folder.remove();
+  }
+}
+
+const total = (processes) => processes.reduce((sum, { ms }) => sum + ms, 0);

@@ -1,0 +1,97 @@
+// A page's start with a long history, against one with a short history.
+
+import assert from "node:assert/strict";
+import { POST_TEXT } from "../../support/long_history.mjs";
+import { isQuick, reportTurns, reportValue } from "../support/figures.mjs";
+import { median } from "../support/load.mjs";
+
+export const CONVERSATIONS = Number(process.env.CONCLAVE_BENCH_CONVERSATIONS ?? (isQuick ? 10 : 50));
+const FEW_POSTS = 100;
+const POSTS = isQuick ? 2_000 : 10_000;
+const LARGE_POSTS = isQuick ? 5_000 : 100_000;
+const TURNS = isQuick ? 1 : 5;
+const LARGE_TURNS = isQuick ? 1 : 3;
+
+/** The most lines in a list's first snapshot, and the most rows in a view's. */
+const FIRST_LINES = 25;
+const FIRST_ROWS = 50;
+
+/** An agent with a written history. */
+class Reader {
+  #browser;
+  #app;
+  #posts;
+  #conversations;
+
+  static async create(browser, posts, conversations) {
+    const reader = new Reader();
+    const name = `reader-${posts}-in-${conversations}`;
+    const [address] = await browser.writeHistory(name, { posts, conversations });
+    reader.#browser = browser;
+    reader.#app = { name, address };
+    reader.#posts = posts;
+    reader.#conversations = conversations;
+    // The endpoint has not written these rows, so its first start checks them in full. That start also fills the HTTP cache.
+    await reader.start();
+    return reader;
+  }
+
+  toString() {
+    const where = this.#conversations === 1 ? "one conversation" : `${this.#conversations} conversations`;
+    return `${this.#posts.toLocaleString("en")} posts in ${where}`;
+  }
+
+  /** Loads the page in a new tab. The last start shows that a post can leave. No earlier one does, because nobody certifies that post. */
+  async start({ isLast = false, options } = {}) {
+    await using tab = await this.#browser.newTab();
+    const title = isLast && `a start with ${this}`;
+    const started = await this.#browser.measure(title, async () => {
+      await tab.load({ ...this.#app, options });
+      await tab.call("started", this.#conversations);
+      return tab.call("firstShown");
+    });
+    const { lines, rows, posts, newest, unread } = started;
+    const each = this.#posts / this.#conversations;
+    assert.deepEqual(
+      { rows, posts, newest, unread },
+      { rows: Math.min(each, FIRST_ROWS), posts: each, newest: POST_TEXT, unread: 0 },
+    );
+    assert.ok(lines >= Math.min(this.#conversations, FIRST_LINES), `the list has ${lines} lines`);
+    if (isLast) await tab.call("send", "a post that leaves");
+    return started;
+  }
+}
+
+export async function start(browser) {
+  const baselines = [
+    await Reader.create(browser, FEW_POSTS, 1),
+    await Reader.create(browser, FEW_POSTS, CONVERSATIONS),
+  ];
+  const reader = await Reader.create(browser, POSTS, CONVERSATIONS);
+  const turns = [];
+  while (turns.length < TURNS) {
+    const isLast = turns.length === TURNS - 1;
+    const short = [];
+    for (const baseline of baselines) short.push(await baseline.start({ isLast }));
+    turns.push({ short, long: await reader.start({ isLast }) });
+  }
+  for (const [what, field, unit, goal] of [
+    ["until list and conversation show", "ms", "ms", 1.5],
+    ["until the start has ended and a post can leave", "cpuMs", "ms of CPU", 2.5],
+  ]) {
+    for (const [index, baseline] of baselines.entries()) {
+      const pairs = turns.map(({ short, long }) => [short[index][field], long[field]]);
+      reportTurns(`${what}: ${reader}, over ${baseline}`, pairs, unit, goal);
+    }
+  }
+}
+
+export async function large(browser) {
+  const reader = await Reader.create(browser, LARGE_POSTS, CONVERSATIONS);
+  const starts = [];
+  while (starts.length < LARGE_TURNS) starts.push(await reader.start({ isLast: starts.length === LARGE_TURNS - 1 }));
+  const middle = (field) => Math.round(median(starts.map((one) => one[field])));
+  reportValue(`until list and conversation show: ${reader}`, middle("ms"), "ms");
+  reportValue(`until the start has ended and a post can leave: ${reader}`, middle("cpuMs"), "ms of CPU");
+  reportValue(`peak memory of the page's process in that start`, middle("peakMib"), "MiB");
+}
