@@ -32,10 +32,20 @@ export const CALLS_OVER_HTTP = { CONCLAVE_SOCKET_CALLS: "0" };
 /** The option for tests of approvals, views and logins. Several of their faults did not show on loopback. */
 export const DELAYED = { tripMs: 50 };
 
+/**
+ * An install leaves thousands of files, and a disk may take milliseconds for each. Unlike `rmSync`, `rm` deletes several at once.
+ * It runs in a child, so that this call blocks: a process that exits waits for no promise.
+ * @param {string} folder
+ */
+function removeFolder(folder) {
+  const script = "fs.promises.rm(process.argv[1], { recursive: true, force: true })";
+  execFileSync(process.execPath, ["--eval", script, folder], { env: {}, timeout: 4 * SOON_MS });
+}
+
 /** A folder for one test's state, removed with `remove`. */
 export function temporaryFolder() {
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), "conclave-test-"));
-  return { path: folder, remove: () => fs.rmSync(folder, { recursive: true, force: true }) };
+  return { path: folder, remove: () => removeFolder(folder) };
 }
 
 /**

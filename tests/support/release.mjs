@@ -172,8 +172,7 @@ export class UserMachine {
   async stop() {
     await limits.check(async () => {
       await this.stopChildren();
-      // An install leaves thousands of files, and a disk may take milliseconds for each. Unlike `rmSync`, this deletes several at once.
-      await fs.promises.rm(this.#temporary.path, { recursive: true, force: true });
+      this.#temporary.remove();
     });
   }
 }
