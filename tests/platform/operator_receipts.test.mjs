@@ -39,6 +39,8 @@ describe("backup and restore", () => {
   let onList, onAdd;
   /** The status and the body of the answer at every other path. */
   let otherwise;
+  /** Whether the agent waits for its receipts. If it is `undefined`, the route has no path for that and for its health. */
+  let isRestoring;
   let deployment, url;
 
   const list = (at) => [
@@ -46,6 +48,12 @@ describe("backup and restore", () => {
     { entries: ENTRIES.slice(at, at + 2), next: at + 2 < ENTRIES.length ? `${at + 2}` : null },
   ];
   const run = (...words) => runOperator(url, [...words, "--yes"]);
+  /** Runs a command that must exit with 3, and returns the warnings in its JSON. */
+  async function warningsOf(...words) {
+    const { code, stdout } = await run(...words, "--json");
+    assert.equal(code, 3, stdout);
+    return JSON.parse(stdout).warnings;
+  }
   const instance = async () => (await postCommand(deployment.url, "status")).routerInstance;
 
   // As in an app, the backend is at /conclave. The commands get only the origin.
@@ -57,6 +65,10 @@ describe("backup and restore", () => {
       const pass = (answer) => answer.pipe(response.writeHead(answer.statusCode, answer.headers));
       return request.pipe(http.request(deployment.url + pathname.slice("/conclave".length), { method, headers }, pass));
     }
+    if (isRestoring !== undefined && /\/(restoring|health)$/.test(pathname)) {
+      if (request.method === "POST") ({ isRestoring } = await json(request));
+      return response.end(JSON.stringify({ isRestoring, receipts: isRestoring ? "awaited" : "kept", problems: [] }));
+    }
     if (pathname !== "/conclave/approvals/receipts")
       return response.writeHead(otherwise[0]).end(JSON.stringify(otherwise[1]));
     if (request.method === "POST") posted.push(await json(request));
@@ -67,6 +79,7 @@ describe("backup and restore", () => {
   function reset() {
     [calls, posted, onList, onAdd] = [[], [], list, () => [200, { key: "any", result: "added" }]];
     otherwise = [405];
+    isRestoring = undefined;
   }
   beforeEach(reset);
   before(async () => {
@@ -138,6 +151,27 @@ describe("backup and restore", () => {
     const earlier = await instance();
     assert.equal((await run("restore", whole, "--receipts-only")).code, 0);
     assert.deepEqual([posted.length, await instance()], [ENTRIES.length, earlier]);
+  });
+
+  test("a restore says that the agent takes no new request, but only if that is so", async () => {
+    const restore = async () => (await run("restore", whole, "--receipts-only")).stdout;
+    isRestoring = false;
+    onAdd = () => refusal(400, "invalid-file");
+    assert.doesNotMatch(await restore(), /no new request/);
+    onAdd = () => refusal(500, "name-taken");
+    assert.match(await restore(), /name-taken.*\nIt takes no new request/);
+  });
+
+  test("the JSON has each reason for the exit code 3 among its warnings", async () => {
+    const place = path.join(folder.path, "incomplete-as-json");
+    onList = (at) => (at === 0 ? list(at) : refusal(500, "corrupt"));
+    for (const command of ["backup", "verify", "restore"])
+      assert.match((await warningsOf(command, place)).join(), /lacks receipts, because .*corrupt/, command);
+
+    onAdd = ({ request }) => [200, { key: "open", result: request ? "conflict" : "added" }];
+    assert.match((await warningsOf("restore", whole, "--receipts-only")).join(), /conflicts.*"open"/);
+    onAdd = () => refusal(500, "name-taken");
+    assert.match((await warningsOf("restore", whole, "--receipts-only")).join(), /name-taken[^]*needs a successor/);
   });
 
   test("if the agent fails half way, the backup has the backend and the first receipts, and every command warns", async () => {

@@ -10,7 +10,7 @@ import { Archive, RECEIPTS } from "./archive.mjs";
 import { forEachInParallel } from "./deployment.mjs";
 import { checkReceipts, copyReceipts, noReceipts } from "./receipts.mjs";
 import { Failure, messageOf } from "../shared/failure.mjs";
-import { progress, quoted, size } from "../shared/terminal.mjs";
+import { progress, quoted, shortened, size } from "../shared/terminal.mjs";
 
 /** The command `backup`. */
 export async function backUp(/** @type {Context} */ { deployment, agent, argument, backendOnly }) {
@@ -27,14 +27,12 @@ export async function backUp(/** @type {Context} */ { deployment, agent, argumen
   const manifest = { ...(await deployment.call("backup-begin")), bytes: 0, pages: {}, receiptStore };
   await copyBackend(deployment, archive, manifest);
   const written = report(manifest, `Wrote ${describe(manifest)} to ${argument}.`);
-  const warnings = health ? agentWarnings(health) : [];
+  const warnings = [...written.warnings, ...(health ? agentWarnings(health) : [])];
   const advice = pinAdvice(manifest);
   // A deployment on this machine is usually a trial, whose data is deleted on purpose.
   if (!deployment.url.startsWith("http:")) warnings.push(...advice.splice(0));
-  return withWarnings(
-    { ...written, text: [written.text, ...advice.map((text) => `note: ${text}`)].join("\n") },
-    warnings,
-  );
+  const text = [written.text, ...advice.map((note) => `note: ${note}`)].join("\n");
+  return resultOf({ json: written.json, text, warnings });
 }
 
 /** The agent's answers can be whole, and still lack receipts. @param {ReceiptCopy} copy @param {AgentHealth} health @returns {ReceiptCopy} */
@@ -54,12 +52,16 @@ function pinAdvice(/** @type {Manifest} */ { registry }) {
   ];
 }
 
-/** Adds warnings to a command's result. @param {{ json: object, text: string, hasWarnings: boolean }} result @param {string[]} warnings */
-export function withWarnings({ json, text, hasWarnings }, warnings) {
+/**
+ * A command's result, whose text, JSON and exit code agree on the warnings. `problems` are warnings too, and the text shortens their list.
+ * @param {{ json: object, text: string, warnings: string[], problems?: string[] }} outcome
+ */
+export function resultOf({ json, text, warnings, problems = [] }) {
+  const all = [...problems, ...warnings];
   return {
-    json: { ...json, warnings },
-    text: [text, ...warnings.map((warning) => `warning: ${warning}`)].join("\n"),
-    hasWarnings: hasWarnings || warnings.length > 0,
+    json: { ...json, warnings: all },
+    text: [text, ...[...shortened(problems), ...warnings].map((warning) => `warning: ${warning}`)].join("\n"),
+    hasWarnings: all.length > 0,
   };
 }
 
@@ -111,7 +113,7 @@ export async function verify(/** @type {Context} */ { argument }) {
   const manifest = await archive.readManifest();
   await readPages(archive, manifest, "Checked", async () => {});
   await checkReceipts(archive, manifest.receiptStore ?? noReceipts());
-  return report(manifest, `All checksums match in ${describe(manifest)}.`);
+  return resultOf(report(manifest, `All checksums match in ${describe(manifest)}.`));
 }
 
 /**
@@ -147,9 +149,9 @@ export function report(/** @type {Manifest} */ manifest, /** @type {string} */ h
       : `Receipts${whose} in its folder ${RECEIPTS}/: ${receipts.toLocaleString("en")}`,
     ...(state === "whole" && entries === 0 ? [NO_ENTRIES] : []),
     "Not in the backup: agents' keys and conversations, other agents' receipts, your app's own rows, your settings and secrets.",
-    ...(state === "incomplete" ? [`warning: the backup lacks receipts, because ${reason}`] : []),
   ];
-  return { json: { ...summary(manifest), receiptStore }, text: lines.join("\n"), hasWarnings: state === "incomplete" };
+  const warnings = state === "incomplete" ? [`the backup lacks receipts, because ${reason}`] : [];
+  return { json: { ...summary(manifest), receiptStore }, text: lines.join("\n"), warnings };
 }
 
 /** What the deployment said of its snapshot, with the size. */

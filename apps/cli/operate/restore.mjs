@@ -3,14 +3,15 @@
 // The order matters. An agent verifies receipts under the Registry's key, and a successor must register in the restored Registry.
 // So after a loss the second half runs later, by itself. Users keep coming meanwhile, so the agent takes no new request between the halves.
 
+/** @import { AgentHealth } from "./agent.mjs" */
 /** @import { Manifest } from "./archive.mjs" */
 /** @import { Context } from "./commands.mjs" */
 /** @import { Additions, Entry } from "./receipts.mjs" */
 import { Failure, messageOf, UsageFailure } from "../shared/failure.mjs";
-import { endProgress, shortened } from "../shared/terminal.mjs";
+import { endProgress } from "../shared/terminal.mjs";
 import { agentWarnings, checkAgent, successorSteps } from "./agent.mjs";
 import { Archive } from "./archive.mjs";
-import { describe, readPages, report, summary, withWarnings } from "./backup.mjs";
+import { describe, readPages, report, resultOf, summary } from "./backup.mjs";
 import { Refusal } from "./deployment.mjs";
 import { PageSender } from "./page_sender.mjs";
 import { addReceipts, noReceipts, setRestoring } from "./receipts.mjs";
@@ -47,21 +48,21 @@ export async function restore(/** @type {Context} */ context) {
   const additions = await addReceipts(agent, archive, copy, deleteFiles);
   if (additions.isRefused) warnings.push(...(await setRestoring(agent, true)));
   else if (copy.state !== "absent" && isTaken(additions)) warnings.push(...(await setRestoring(agent, false)));
-  // Otherwise the text has the steps already.
-  if (isTaken(additions)) warnings.push(...agentWarnings(await checkAgent(agent)));
+  const health = await checkAgent(agent);
+  warnings.push(...(isTaken(additions) ? agentWarnings(health) : [notTakenWarning(additions, copy.askers, health)]));
 
-  const { json, text, hasWarnings } = report(
+  const read = report(
     manifest,
     receiptsOnly
       ? `Read the receipts of ${describe(manifest)}.`
       : `Restored ${describe(manifest)}.\nThe Router instance is now ${routerInstance}. Files that were uploaded since the backup are gone.`,
   );
-  const result = {
-    json: { ...json, routerInstance, entries: additions },
-    text: [text, ...(copy.entries > 0 ? additionsText(additions, copy.askers) : []), AFTERWARDS].join("\n"),
-    hasWarnings: hasWarnings || additions.problems.length > 0 || additions.stopped !== undefined,
-  };
-  return withWarnings(result, warnings);
+  return resultOf({
+    json: { ...read.json, routerInstance, entries: additions },
+    text: [read.text, AFTERWARDS, ...(copy.entries > 0 ? [countsOf(additions)] : [])].join("\n"),
+    problems: additions.problems.toSorted(),
+    warnings: [...read.warnings, ...warnings],
+  });
 }
 
 /** Whether the agent has judged every entry, and taken most. One that trusts another Registry refuses every receipt. */
@@ -70,20 +71,19 @@ const isTaken = (/** @type {Additions} */ { added, known, erased, problems, stop
 
 const AFTERWARDS = "If you have suspended a name or erased a user since the backup, do that again.";
 
-/** @param {Additions} additions @param {string[]} askers */
-function additionsText(additions, askers) {
-  const { added, known, erased, problems, stopped } = additions;
-  const counts = `Entries of the receipt store: ${added} added, ${known} already there, ${erased} erased, ${problems.length} with a problem.`;
-  const lines = [counts, ...shortened(problems.toSorted()).map((problem) => `warning: ${problem}`)];
-  if (isTaken(additions)) return lines;
+const countsOf = (/** @type {Additions} */ { added, known, erased, problems }) =>
+  `Entries of the receipt store: ${added} added, ${known} already there, ${erased} erased, ${problems.length} with a problem.`;
+
+/** Says why the agent lacks its receipts, and what to do. @param {Additions} additions @param {string[]} askers @param {AgentHealth} health */
+function notTakenWarning({ stopped }, askers, { receipts }) {
   return [
-    ...lines,
-    ...(stopped === undefined ? [] : [`warning: the agent has not got all receipts, because ${stopped}`]),
+    `the agent has not got all receipts, because ${stopped ?? "most entries have a problem"}`,
+    ...(receipts === "awaited" ? ["It takes no new request until a restore has added them."] : []),
     "If a restore of the backend was interrupted, run this command without --receipts-only. If `formerly` lacks an asker, add it and deploy.",
     "If the agent has lost its store, has gone back in time, or has opened before the backend was restored, it needs a successor:",
     ...successorSteps(askers.map((asker) => asker.replace(/^agent:/, ""))),
     "Once the agent opens, run this command with --receipts-only. Without that option it would replace the backend again.",
-  ];
+  ].join("\n");
 }
 
 /**
