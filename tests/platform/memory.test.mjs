@@ -104,14 +104,22 @@ describe("requests that stop halfway", () => {
     };
   }
 
+  /** Publishes until `isEvicted`, because an early publish can overtake the stalled bytes. Resolves with the distinct outcomes. */
+  async function publishUntil(what, caller, isEvicted) {
+    const outcomes = new Set();
+    await until(what, async () => {
+      outcomes.add(await call(caller, PUBLISH, publishOf(4)));
+      return isEvicted();
+    });
+    return [...outcomes];
+  }
+
   test("in a body give way to their caller's next uploads, which then finish after each other", async (t) => {
     const upload = begin({ ...from(1), cut: t.signal }, PUBLISH, 4 * MB);
     const answered = once(upload, "response");
     await new Promise((resolve) => upload.write(HALF, resolve));
-    await until("the upload to be evicted", async () => {
-      assert.equal(await call(from(1), PUBLISH, publishOf(4)), "ok");
-      return Promise.race([answered, false]);
-    });
+    const isEvicted = () => Promise.race([answered, false]);
+    assert.deepEqual(await publishUntil("the upload to be evicted", from(1), isEvicted), ["ok"]);
     assert.equal(Number((await answered)[0].headers["grpc-status"]), Code.ResourceExhausted);
     const outcomes = await Promise.all([1, 2, 3].map(() => call(from(1), PUBLISH, publishOf(3))));
     assert.deepEqual(outcomes, ["ok", "ok", "ok"]);
@@ -119,10 +127,7 @@ describe("requests that stop halfway", () => {
 
   test("in a stream's frame give way too", async (t) => {
     const hasEnded = await stall(t, [from(2), from(2)]);
-    await until("a stream to be evicted", async () => {
-      assert.equal(await call(from(2), PUBLISH, publishOf(4)), "ok");
-      return hasEnded();
-    });
+    assert.deepEqual(await publishUntil("a stream to be evicted", from(2), hasEnded), ["ok"]);
   });
 
   test("without a credential get half of the memory, from any number of addresses", async (t) => {
