@@ -5,6 +5,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
+import { AgentRoute } from "../../apps/cli/shared/agent_route.mjs";
 import { approvals, verifyApproval } from "../../target/approvals-package/dist/index.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { launch, watch } from "../support/browser.mjs";
@@ -23,6 +24,22 @@ const cookieOf = (name) => ({ cookie: `user=${mailOf(name)}` });
 const keyOf = (order) => `${mailOf("kim")}/${order}`;
 const eventually = (what, probe) => until(what, probe, 2 * SOON_MS, 100);
 
+/** The example, with the route by which a restore makes an agent wait. `?object=` names an empty object, as after a loss. */
+const RESTORED_WORKER = `
+  import { routeApprovals } from "@conclave/approvals/cloudflare";
+  import example, { Desk as ExampleDesk } from "./index.js";
+  export * from "./index.js";
+  export class Desk extends ExampleDesk {
+    options() { return { name: "desk" }; }
+  }
+  export default {
+    async fetch(request, env, ctx) {
+      const object = new URL(request.url).searchParams.get("object") ?? "desk";
+      const answer = await routeApprovals(request, env.Desk, { authenticateOperator: () => ({ agent: object }) });
+      return answer ?? example.fetch(request, { ...env, Desk: { getByName: () => env.Desk.getByName(object) } }, ctx);
+    },
+  };`;
+
 const machine = new UserMachine();
 before(async () => {
   machine
@@ -32,17 +49,19 @@ before(async () => {
     .link("react-dom");
   fs.cpSync(EXAMPLE, machine.folder, { recursive: true });
   machine.write(".dev.vars", "STAND_IN_LOGIN=local");
+  machine.write("worker/restored.js", RESTORED_WORKER);
+  machine.write("restored.jsonc", machine.read("wrangler.jsonc").replace("worker/index.js", "worker/restored.js"));
   await finished(machine.spawn([tool("vite"), "build"]));
 });
 after(() => machine.stop());
 
 /** Runs the example for the calling suite. */
-function useDesk(vars) {
+function useDesk(vars, config = "wrangler.jsonc") {
   const devices = new Map();
   let app, link;
   before(async () => {
     const { startApp } = await import(pathToFileURL(machine.file("node_modules/conclave/testing/index.mjs")));
-    app = await startApp({ config: machine.file("wrangler.jsonc"), vars });
+    app = await startApp({ config: machine.file(config), vars });
     link = Object.assign(await Relay.start(app.origin), { tripMs: TRIP_MS });
   });
   after(async () => {
@@ -65,6 +84,8 @@ function useDesk(vars) {
   return {
     call,
     deviceOf,
+    setRestoring: (isRestoring) =>
+      new AgentRoute(app.origin, { token: "any" }).post("/restoring", { isRestoring }, "isRestoring"),
     refund: (order, euros) => call("kim", "PUT", `refunds/${order}?euros=${euros}`),
     cancel: (order) => call("kim", "DELETE", `refunds/${order}`),
     payments: (key) => logged("Paid").filter((line) => line.endsWith(` ${key}`)),
@@ -196,5 +217,21 @@ describe("the refund desk after its hour", () => {
     await desk.shown("mia", key);
     assert.equal(await desk.cancel(6), "withdrawn");
     await desk.shown("mia", key, "withdrawn");
+  });
+});
+
+describe("the refund desk after a restore", () => {
+  const desk = useDesk({}, "restored.jsonc");
+
+  test("it answers 503 while its agent waits for its receipts", async () => {
+    await desk.setRestoring(true);
+    assert.deepEqual([await desk.refund(1, 80), await desk.cancel(1)], [503, 503]);
+    await desk.setRestoring(false);
+    assert.equal(await desk.refund(1, 80), "open");
+  });
+
+  test("it answers 503 while its agent has lost its key", async () => {
+    assert.equal(await desk.refund(2, 80), "open");
+    assert.equal(await desk.call("kim", "PUT", "refunds/3?euros=80&object=empty"), 503);
   });
 });

@@ -9,6 +9,8 @@ const MANAGER = "user:mia@example.org";
 const DEPUTY = "user:max@example.org";
 const AUDITOR = "user:aud@example.org";
 const STATUS_OF_ERROR = { "not-found": 404, "idempotency-conflict": 409 };
+// After a restore, an agent that has lost its key or has gone back in time refuses until you deploy its successor.
+const NEEDS_SUCCESSOR = ["name-taken", "agent-lost"];
 const forManager = ({ key, text, input }) => ({ key: `${key}/manager`, text, input, causedBy: customerOf(key) });
 
 // Nobody is asked about their own refund.
@@ -90,7 +92,9 @@ export default {
       return result ? Response.json(result) : new Response(null, { status: 400 });
     } catch (error) {
       if (error.code in STATUS_OF_ERROR) return new Response(error.message, { status: STATUS_OF_ERROR[error.code] });
-      throw error;
+      if (!error.retryable && !NEEDS_SUCCESSOR.includes(error.code)) throw error;
+      console.warn("the desk is unavailable:", error);
+      return new Response("The desk is unavailable for now. Try again later.", { status: 503 });
     }
   },
 };
