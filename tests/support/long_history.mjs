@@ -146,21 +146,32 @@ async function lengthenHistories({ reader, posts, conversations }) {
  */
 async function beginConversations({ url, reader, writers, texts }) {
   const { Endpoint, withContext } = await import("/client/index.js");
-  /** @param {string} name */
-  const open = (name) => Endpoint.open({ url, name, storageName: name, worker: false });
-  const endpoint = await open(reader);
+  const WRITERS_AT_ONCE = 10;
+  const endpoint = await Endpoint.open({ url, name: reader, storageName: reader });
   const messages = endpoint.messages()[Symbol.asyncIterator]();
-  const conversations = [];
-  for (const writer of writers) {
-    const author = await open(writer);
+
+  /** @param {string} writer */
+  async function write(writer) {
+    // A worker for each would compile the module again.
+    const author = await Endpoint.open({ url, name: writer, storageName: writer, worker: false });
     await endpoint.accept(author.address);
-    for (const text of texts) {
+    for (const text of texts)
       await author.send(endpoint.address, withContext(text, { at: await author.checkedNow(), after: null }));
+    return author;
+  }
+
+  const conversations = [];
+  for (let from = 0; from < writers.length; from += WRITERS_AT_ONCE) {
+    const batch = writers.slice(from, from + WRITERS_AT_ONCE);
+    const authors = await Promise.all(batch.map(write));
+    for (let left = batch.length * texts.length; left > 0; left -= 1)
       await (await messages.next()).value?.acknowledge();
+    for (const [index, author] of authors.entries()) {
+      await author.close();
+      const lines = (await (await endpoint.export(author.address, { ending: false })).text()).split("\n");
+      const last = String(lines.findLast((line) => line.startsWith('{"actionCertifiedRecord"')));
+      conversations.push({ writer: batch[index], last });
     }
-    const lines = (await (await endpoint.export(author.address, { ending: false })).text()).split("\n");
-    conversations.push({ writer, last: String(lines.findLast((line) => line.startsWith('{"actionCertifiedRecord"'))) });
-    await author.close();
   }
   await endpoint.close();
   return conversations;
