@@ -161,6 +161,12 @@ test("reading rows finishes the pages before them, and no row that was not shown
   assert.deepEqual(marks(["a", "b"], true, ["newer"]), [[], ["older", "a", "signal", "b"]]);
 });
 
+test("reading a post that was certified after the inbox was read stores its hash", () => {
+  const loaded = rows(history(post("a")), [post("a", { stage: "sent" })], { unread: new Set([hashOf("a")]) });
+  const marks = marksFor(new Set([hashOf("a")]), { rows: loaded, hasNewer: false, deliveries: [] });
+  assert.deepEqual(marks, { see: [hashOf("a")], acknowledge: [] });
+});
+
 test("a line shows the newest post, and neither a signal nor an announced post that later ones have passed", () => {
   const last = (entries, at) => lastOf(rows(entries, [dated("announced", at, { stage: "sent" })]), 100)?.text;
   const entries = history(dated("certified", 50), hello("signal"));

@@ -61,12 +61,14 @@ export function marksFor<Delivery extends Arrival>(
   read: ReadonlySet<string>,
   { rows, hasNewer, deliveries }: Loaded<Delivery>,
 ): { see: string[]; acknowledge: Delivery[] } {
-  const announced = rows.filter(({ hash, isUnread, entry }) => isUnread && entry === undefined && read.has(hash));
+  const delivered = new Set(deliveries.map(({ hash }) => hash));
+  // An announced post has no delivery. Nor has one that was certified between the reads of the inbox and of the history.
+  const undelivered = rows.filter(({ hash, isUnread }) => isUnread && read.has(hash) && !delivered.has(hash));
   // The loaded posts that the person was not shown stay unread.
   const skipped = new Set(rows.flatMap(({ hash, kind }) => (read.has(hash) || kind === "signal" ? [] : [hash])));
   const end = hasNewer ? deliveries.findLastIndex(({ hash }) => read.has(hash)) + 1 : deliveries.length;
   return {
-    see: announced.map(({ hash }) => hash),
+    see: undelivered.map(({ hash }) => hash),
     acknowledge: deliveries.slice(0, end).filter(({ hash }) => !skipped.has(hash)),
   };
 }
