@@ -39,8 +39,11 @@ async function missedAmong(size, browser, machine) {
 
   const what = `${MISSED} missed posts of ${size} members`;
   const turns = [];
-  while (turns.length < TURNS)
+  while (turns.length < TURNS) {
+    // The first start after many posts may have more to check. As a baseline, it would flatter the ratio.
+    if (turns.length > 0) await returnAfter(0);
     turns.push([await returnAfter(0), await returnAfter(MISSED, turns.length === TURNS - 1 && what)]);
+  }
   const pairs = turns.map((turn) => turn.map(({ shown }) => shown.ms));
   reportTurns(`until the newest of ${what} shows, over a start with none missed`, pairs, "ms", 2);
   const reads = turns.map(([, { read }]) => read);
