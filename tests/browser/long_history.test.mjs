@@ -1,4 +1,4 @@
-// Tests opening a store that is long enough to be verified in several workers.
+// Tests opening a store that has more than one page of records.
 
 import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
@@ -9,24 +9,6 @@ import { inBrowser } from "../support/suite.mjs";
 /** More than one page of the store. */
 const POSTS = 700;
 
-/** Runs in the endpoint's worker. Claims three cores, and tells the page of each verdict of another worker. */
-function watchCheckers(afterVerdict) {
-  Object.defineProperty(navigator, "hardwareConcurrency", { value: 3 });
-  const channel = new BroadcastChannel("verdicts");
-  self.Worker = class extends Worker {
-    constructor(...parameters) {
-      super(...parameters);
-      let answers = 0;
-      this.addEventListener("message", ({ data }) => {
-        // The first answer only says that the worker is ready.
-        if (answers++ === 0 || data !== true) return;
-        channel.postMessage(data);
-        if (afterVerdict === "fail") this.dispatchEvent(new Event("error"));
-      });
-    }
-  };
-}
-
 describe("a long history", () => {
   const suite = inBrowser();
   let page;
@@ -35,45 +17,61 @@ describe("a long history", () => {
     page = await (await suite.browser.newContext()).newPage();
     await page.goto(`${suite.deployment.url}/favicon.svg`);
     await writeLongHistory(page, "reader", POSTS);
+    await page.evaluate(storesInPage);
   });
 
-  async function open(options, afterVerdict) {
-    const body = `import "./worker.js"; (${watchCheckers})(${JSON.stringify(afterVerdict)});`;
-    await page
-      .context()
-      .route("**/conclave_worker.js", (route) => route.fulfill({ contentType: "text/javascript", body }), { times: 1 });
-    return page.evaluate(async (more) => {
+  /** Returns the number of posts and whether the start fell back to the full check, or its error. */
+  const open = (options) =>
+    page.evaluate(async (more) => {
       const { Endpoint } = await import("/client/index.js");
-      const channel = new BroadcastChannel("verdicts");
-      let isShared = false;
-      channel.onmessage = () => (isShared = true);
+      let fellBack = false;
+      const info = (line) => (fellBack ||= line.includes("verifying every stored signature"));
+      const logger = { debug() {}, info, warn() {}, error() {} };
       try {
-        const endpoint = await Endpoint.open({ url: location.origin, name: "reader", storageName: "reader", ...more });
+        const own = { url: location.origin, name: "reader", storageName: "reader", logger };
+        const endpoint = await Endpoint.open({ ...own, ...more });
         const [{ posts }] = await endpoint.conversations();
         await endpoint.close();
-        return { posts, isShared };
+        return { posts, fellBack };
       } catch ({ code, message }) {
         return { code, message };
       }
     }, options);
-  }
+
+  /** Returns the stored MAC, and replaces it by `mac` if that is given. */
+  const swapMac = (mac) =>
+    page.evaluate(async (replacement) => {
+      const answer = (request) => new Promise((resolve) => (request.onsuccess = () => resolve(request.result)));
+      const database = await window.stores.open("reader");
+      const states = database.transaction("conversation_state", "readwrite").objectStore("conversation_state");
+      const state = JSON.parse(new TextDecoder().decode((await answer(states.getAll()))[0]));
+      const changed = new TextEncoder().encode(JSON.stringify({ ...state, mac: replacement }));
+      if (replacement) await answer(states.put(changed, [state.conversation_id]));
+      database.close();
+      return state.mac;
+    }, mac);
 
   // CONV-G09
-  test("other workers verify its records", async () => {
-    assert.deepEqual(await open({}), { posts: POSTS, isShared: true });
+  test("a start extends the MAC over the records that it has verified, and later starts accept the MAC", async () => {
+    for (const options of [{}, {}, { worker: false }, { verifyAll: true }]) {
+      assert.deepEqual(await open(options), { posts: POSTS, fellBack: false });
+      assert.equal((await swapMac()).records, POSTS - 4);
+    }
   });
 
-  test("it opens although those workers fail", async () => {
-    assert.deepEqual(await open({}, "fail"), { posts: POSTS, isShared: true });
+  test("a wrong MAC costs one full check, which is logged", async () => {
+    const mac = await swapMac({ records: 100, tag: `tag_${"A".repeat(43)}` });
+    assert.deepEqual(await open({}), { posts: POSTS, fellBack: true });
+    assert.deepEqual(await swapMac(), mac);
   });
 
-  test("with `worker: false` no worker is started", async () => {
-    assert.deepEqual(await open({ worker: false }), { posts: POSTS, isShared: false });
+  test("with `verifyAll` no MAC is read", async () => {
+    await swapMac({ records: 100, tag: `tag_${"A".repeat(43)}` });
+    assert.deepEqual(await open({ verifyAll: true }), { posts: POSTS, fellBack: false });
   });
 
   // CONV-G11
   test("one wrong signature refuses the store, and its row is named", async () => {
-    await page.evaluate(storesInPage);
     const key = await page.evaluate((ordinal) => window.stores.spoilVote("reader", ordinal), POSTS - 100);
     for (const options of [{}, { worker: false }]) {
       const { code, message } = await open(options);

@@ -5,7 +5,6 @@
 //! | `exports` | the functions that JavaScript calls; `ts/` builds the public API on them |
 //! | `verifier` | verifies an exported history without an endpoint |
 //! | `statements` | signs the statements of approvals, and verifies signatures for them |
-//! | `record_checker` | verifies stored records, on any thread |
 //! | `endpoint` | the loop between the engine, the store and the deployment |
 //! | `store` | one IndexedDB database per agent |
 //! | `transport` | typed calls, the feed, publishing |
@@ -27,7 +26,6 @@ mod observer;
 mod platform;
 #[cfg(test)]
 mod public_types_tests;
-mod record_checker;
 mod statements;
 mod store;
 mod transport;
@@ -37,7 +35,6 @@ pub use endpoint::{Handle, OpenOptions};
 pub use exports::{inspect, open, restore};
 pub use failure::Failure;
 pub use observer::Observer;
-pub use record_checker::RecordChecker;
 pub use statements::is_signed;
 #[cfg(feature = "store-suite")]
 pub use store::suite::{act_as_next_release, run_store_suite_case, store_suite_cases};

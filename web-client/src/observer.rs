@@ -1,6 +1,5 @@
 //! The callbacks through which the module sends events to JavaScript.
 
-use js_sys::Promise;
 use serde::Serialize;
 use wasm_bindgen::prelude::*;
 
@@ -69,13 +68,9 @@ extern "C" {
     #[wasm_bindgen(method, js_name = nextTask)]
     pub(crate) async fn next_task(this: &Observer);
 
-    /// Starts threads that verify stored records. Resolves to `true` when one is ready, or to `false` if none will be.
-    #[wasm_bindgen(method, js_name = startCheckers)]
-    pub(crate) async fn start_checkers(this: &Observer) -> JsValue;
-
-    /// Gives a `RecordBatch` to such a thread. Resolves to `true` if the thread has found it valid.
-    #[wasm_bindgen(method, js_name = checkRecords)]
-    pub(crate) fn check_records(this: &Observer, batch: &[u8]) -> Promise;
+    /// Logs why a start begins again, and verifies every signature.
+    #[wasm_bindgen(method, js_name = logFullCheck)]
+    pub(crate) fn log_full_check(this: &Observer, reason: &str);
 
     /// Reports the end of the endpoint, with the failure that ended it if there was one. Called once.
     #[wasm_bindgen(method)]

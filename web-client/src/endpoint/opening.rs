@@ -51,6 +51,9 @@ extern "C" {
     #[wasm_bindgen(method, getter, js_name = confirmAddress)]
     fn confirm_address(this: &OpenOptions) -> bool;
 
+    #[wasm_bindgen(method, getter, js_name = verifyAll)]
+    fn verify_all(this: &OpenOptions) -> bool;
+
     #[wasm_bindgen(method, getter)]
     fn policy(this: &OpenOptions) -> JsPolicy;
 
@@ -110,6 +113,7 @@ pub(crate) async fn open(
         registry.keys().clone(),
     );
     local.policy = options.policy().parse();
+    local.verify_all = options.verify_all();
     let (engine, step) = verify_store(&store, local, &observer)
         .await
         .map_err(|error| match error {

@@ -1,16 +1,12 @@
-//! Reads and verifies a store before its endpoint starts, in short time slices (decision 0053). Start at `verify_store`.
+//! Reads and verifies a store before its endpoint starts, in short time slices (decision 0085). Start at `verify_store`.
 //!
-//! The certified records are read a page at a time, and each page is dropped when it is verified. For a long history, other
-//! threads verify the records where the platform has them (`ts/endpoint/owner/stored_records`), and this code checks only their chain.
+//! The certified records are read a page at a time, and each page is dropped when it is verified.
 
-use std::collections::VecDeque;
 use std::rc::Rc;
 
-use conclave_conversation::engine::{Engine, Local, OpenError, RecordBatch, RecordChecker, Startup, Step};
-use conclave_conversation::store::Key;
-use conclave_crypto::WireVersions;
+use conclave_conversation::engine::{Engine, Local, OpenError, Startup, Step};
+use conclave_conversation::store::{Key, Snapshot};
 use futures_util::future::join;
-use wasm_bindgen_futures::JsFuture;
 
 use super::driver::context;
 use crate::observer::{Observer, Phase};
@@ -19,12 +15,6 @@ use crate::store::{HostStore, StoreFailure};
 
 /// How long verification runs before it yields to the page. A frame is 16 ms.
 const SLICE_MS: u64 = 6;
-
-/// A history of fewer bytes is verified before other threads would be ready. These are about 470 short posts of two members.
-const BYTES_BEFORE_THREADS: u64 = 256 * 1024;
-
-/// The most batches that wait for another thread's verdict: six for each of eight threads.
-const DELEGATED_MAX: usize = 48;
 
 /// Why a store gives no engine.
 #[derive(Debug, thiserror::Error)]
@@ -39,7 +29,7 @@ pub(super) enum Unverified {
 /// engine is lazy, and verifies each conversation when it needs it.
 pub(super) async fn verify_store(
     store: &Rc<HostStore>,
-    local: Local,
+    mut local: Local,
     observer: &Observer,
 ) -> Result<(Engine, Step), Unverified> {
     if store.answers_at_once() {
@@ -47,23 +37,14 @@ pub(super) async fn verify_store(
         return Ok(Engine::open_lazy(local, source, context(&mut BrowserRandomness))?);
     }
     let rows = store.load().await?;
-    let mut page = store.records_after(None).await?;
-    let mut verification = Verification {
-        startup: Startup::begin(local, &rows)?,
-        observer,
-        slice_ends_ms: 0,
-        delegated: VecDeque::new(),
-        checker: RecordChecker::default(),
-    };
-    let has_threads = verification.is_long(&page) && observer.start_checkers().await == true;
-    while let Some((last, _)) = page.last() {
-        // The database reads the next page meanwhile.
-        let next = store.records_after(Some(last.clone()));
-        let (next, taken) = join(next, verification.take_page(&page, has_threads)).await;
-        taken?;
-        page = next?;
+    loop {
+        let error = match Verification::run(store, &rows, local.clone(), observer).await {
+            Err(Unverified::Refused(error)) => error,
+            outcome => return outcome,
+        };
+        local = Startup::fallback(local, &error).ok_or_else(|| error.clone())?;
+        observer.log_full_check(&error.to_string());
     }
-    Ok(verification.finish().await?)
 }
 
 /// A startup in progress.
@@ -71,51 +52,41 @@ struct Verification<'a> {
     startup: Startup<'a>,
     observer: &'a Observer,
     slice_ends_ms: u64,
-    /// The batches that other threads have, oldest first, each with its verdict.
-    delegated: VecDeque<(RecordBatch, JsFuture)>,
-    checker: RecordChecker,
 }
 
-impl Verification<'_> {
-    /// Estimates from the first page whether other threads are worth their start.
-    fn is_long(&self, page: &[(Key, Vec<u8>)]) -> bool {
-        let (_, total) = self.startup.progress();
-        let bytes: usize = page.iter().map(|(_, row)| row.len()).sum();
-        total.saturating_mul((bytes / page.len().max(1)) as u64) >= BYTES_BEFORE_THREADS
-    }
-
-    async fn take_page(&mut self, mut page: &[(Key, Vec<u8>)], has_threads: bool) -> Result<(), OpenError> {
-        while let Some(((key, bytes), rest)) = page.split_first() {
-            self.pause_if_due().await;
-            if !has_threads {
-                self.startup.verify_record(key, bytes)?;
-                page = rest;
-            } else if let Some(batch) = self.startup.delegate(&mut page)? {
-                let verdict = self.observer.check_records(batch.bytes());
-                self.delegated.push_back((batch, verdict.into()));
-                self.confirm_down_to(DELEGATED_MAX - 1).await?;
-            }
+impl<'a> Verification<'a> {
+    /// `rows` are those of `store`, without its certified records.
+    async fn run(
+        store: &HostStore,
+        rows: &'a Snapshot,
+        local: Local,
+        observer: &'a Observer,
+    ) -> Result<(Engine, Step), Unverified> {
+        let mut verification = Verification {
+            startup: Startup::begin(local, rows)?,
+            observer,
+            slice_ends_ms: 0,
+        };
+        let mut page = store.records_after(None).await?;
+        while let Some((last, _)) = page.last() {
+            // The database reads the next page meanwhile.
+            let next = store.records_after(Some(last.clone()));
+            let (next, taken) = join(next, verification.take_page(&page)).await;
+            taken?;
+            page = next?;
         }
-        Ok(())
+        Ok(verification.finish().await?)
     }
 
-    /// Waits for verdicts until at most `left` batches have none.
-    async fn confirm_down_to(&mut self, left: usize) -> Result<(), OpenError> {
-        while self.delegated.len() > left
-            && let Some((batch, verdict)) = self.delegated.pop_front()
-        {
-            if !verdict.await.is_ok_and(|verdict| verdict == true) {
-                // The thread has failed, or a row is wrong. Only a check here can tell, and name the row.
-                self.checker.check(batch.bytes(), &WireVersions::history())?;
-            }
-            self.startup.confirm(batch);
+    async fn take_page(&mut self, page: &[(Key, Vec<u8>)]) -> Result<(), OpenError> {
+        for (key, bytes) in page {
             self.pause_if_due().await;
+            self.startup.verify_record(key, bytes)?;
         }
         Ok(())
     }
 
     async fn finish(mut self) -> Result<(Engine, Step), OpenError> {
-        self.confirm_down_to(0).await?;
         loop {
             self.pause_if_due().await;
             if self.startup.advance()? {

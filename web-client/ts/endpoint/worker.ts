@@ -8,16 +8,12 @@ import { toCore } from "./module/core_errors.js";
 import { browser } from "./host/browser.js";
 import { requireKeyStorage } from "./host/keys/seed_vault.js";
 import { tabOptions } from "./tabs/tab_options.js";
-import { CHECKER_NAME, serveChecks, startCheckers } from "./owner/stored_records/workers.js";
 import { acquireLock, onReleased, workerLockName } from "./host/lock.js";
 import { TabClient } from "./tabs/tab_client.js";
 import type { TokenAnswer, WorkerMessage, WorkerStart } from "./tabs/worker_host.js";
 import { Connection } from "./transport/connection.js";
 
-const workerName = (globalThis as { name?: unknown }).name;
 const isSharedWorker = "onconnect" in globalThis;
-/** Starts more copies of this script, to verify a large store. Never for an app's own worker, because its script may do anything. */
-const startThreads = workerName === "conclave" ? startCheckers : undefined;
 
 /** Opens a `TabClient` for a page, until the page closes it or dies. */
 async function serve(port: MessagePort, { settings, credential, http, logLevels, page }: WorkerStart): Promise<void> {
@@ -50,7 +46,7 @@ async function serve(port: MessagePort, { settings, credential, http, logLevels,
     const connection = new Connection(settings.url, credential === null ? requestToken : credential, http).withLog(log);
     if (settings.user !== undefined) connection.treatAsLogin();
     const client = await TabClient.open(
-      tabOptions(browser, settings, connection, (progress) => post({ kind: "opening", progress }), startThreads),
+      tabOptions(browser, settings, connection, (progress) => post({ kind: "opening", progress })),
       ending.signal,
     );
     const leave = (): void => void client.close().catch(log.onFailure("closing"));
@@ -82,6 +78,5 @@ if (isSharedWorker) {
   });
 } else if (!("document" in globalThis) && typeof addEventListener === "function") {
   // Only in a worker: a page would accept messages from any window, and Node has no sender.
-  if (workerName === CHECKER_NAME) serveChecks();
-  else listen(globalThis);
+  listen(globalThis);
 }

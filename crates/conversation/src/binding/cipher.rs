@@ -15,13 +15,13 @@ const TAG_BYTES: usize = 16;
 pub(super) type Nonce = [u8; 12];
 
 /// Joins `parts` after the domain separator of `purpose`.
-pub(super) fn separated(purpose: &str, parts: &[&[u8]]) -> Vec<u8> {
+pub(crate) fn separated(purpose: &str, parts: &[&[u8]]) -> Vec<u8> {
     let domain: &[u8] = b"org.social-harness/edge/v2/";
     [domain, purpose.as_bytes(), &[0], &parts.concat()].concat()
 }
 
 /// HKDF-SHA-256 without salt.
-pub(super) fn derive_key(material: &[u8; 32], info: &[u8]) -> [u8; 32] {
+pub(crate) fn derive_key(material: &[u8; 32], info: &[u8]) -> [u8; 32] {
     let mut key = [0; 32];
     Hkdf::<Sha256>::new(None, material)
         .expand(info, &mut key)

@@ -32,6 +32,7 @@ mod sealed_invitation;
 pub(crate) mod short_form;
 mod topic;
 
+pub(crate) use cipher::{derive_key, separated};
 pub use content::{FullNotice, TopicContent, TopicSignature};
 pub use framing::{FRAME_BYTES_MAX, FramingError};
 pub use gap_detector::{GapDetector, SAVED_EVERY_MS};

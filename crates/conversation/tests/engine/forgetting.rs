@@ -1,12 +1,10 @@
 //! Tests the deletion of a direct conversation, in both kinds of engine. Member 0 forgets member 1.
 
 use conclave_conversation::engine::{
-    Accept, CacheInput, Choice, Context, Engine, Ignored, Input, OpenError, RecordChecker, SendError,
-    Standing, Startup, TimerId,
+    Accept, CacheInput, Choice, Context, Engine, Ignored, Input, OpenError, SendError, Standing, TimerId,
 };
 use conclave_conversation::store::rows::{PAGE_RECORDS, Party, TombstoneRow};
 use conclave_conversation::store::{Key, Read, Snapshot, Table};
-use conclave_conversation::test_support;
 use conclave_crypto::base64url;
 use conclave_crypto::randomness::SeededRandomness;
 
@@ -205,7 +203,6 @@ fn a_long_history_goes_in_pages_and_the_store_opens_and_resumes_after_a_crash_at
             let rows = world.members[0].store.snapshot();
             left.push(rows.keys(Table::CertifiedRecords).count() as u64);
             assert_eq!(verify(&world, &rows), Ok(()));
-            assert_eq!(verify_delegating(&world, &rows), Ok(()));
             world.members[0].delivered.clear();
             for crash in [CrashPoint::BeforeCommit, CrashPoint::AfterCommit] {
                 assert_eq!(world.engine(0).first_due_ms(), Ok(Some(0)));
@@ -225,18 +222,6 @@ fn a_long_history_goes_in_pages_and_the_store_opens_and_resumes_after_a_crash_at
         assert_eq!((tombstone.posts, tombstone.deliveries), (RECORDS - 2, 2));
         assert_eq!(verify(&world, &rows), Ok(()));
     }
-}
-
-/// Like `verify`, as a shell with other threads does it.
-fn verify_delegating(world: &World, rows: &Snapshot) -> Result<(), OpenError> {
-    let mut startup = Startup::begin(world.members[0].local(), rows)?;
-    let records = rows.read(&Read::Prefix(Table::CertifiedRecords, Key::default()));
-    let mut rest = &records[..];
-    while let Some(batch) = startup.delegate(&mut rest)? {
-        RecordChecker::default().check(batch.bytes(), &test_support::history())?;
-        startup.confirm(batch);
-    }
-    startup.finish(context(&mut SeededRandomness::new(1))).map(drop)
 }
 
 #[test]

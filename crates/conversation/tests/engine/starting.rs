@@ -1,6 +1,6 @@
 //! Tests the verification of a store at startup.
 
-use conclave_conversation::engine::{Context, Corruption, Engine, Local, OpenError, history};
+use conclave_conversation::engine::{Corruption, Local, OpenError, history};
 use conclave_conversation::store::rows::{
     AnchorRow, CertifiedRecordRow, ConversationStateRow, EvidenceKind, EvidenceRow, MembershipRow, Origin,
     OutboundRow, PackedAction, PostIntentRow, ProposalLockRow, StagedRecordRow, StatementForm,
@@ -11,7 +11,6 @@ use conclave_conversation::values::{
     ActionHash, AnchorHash, ConversationId, DurabilityVoteKind, DurabilityVoteStatement, MembershipHash,
     PostId, RecordHash,
 };
-use conclave_crypto::randomness::SeededRandomness;
 use conclave_crypto::{AgentId, MessageId, WIRE_VERSION, WireVersions};
 
 use super::world::World;
@@ -39,14 +38,7 @@ fn lived_in() -> (World, Local, Snapshot) {
 }
 
 fn open(local: &Local, rows: &Snapshot) -> Result<(), OpenError> {
-    let mut randomness = SeededRandomness::new(1);
-    let context = Context {
-        now_ms: 0,
-        randomness: &mut randomness,
-    };
-    let opened = Engine::open(local.clone(), rows, context).map(|_| ());
-    assert_eq!(super::delegating::opens_in_batches(local, rows), opened.is_ok());
-    opened
+    super::macs::open_both_ways(local, rows)
 }
 
 /// A copy of a store in which one row was changed.

@@ -76,6 +76,13 @@ export interface EndpointOptions extends InvitationOptions {
    * know that the address is the deployment's: any server can claim to be, and could then make calls in the agent's name.
    */
   readonly confirmAddress?: boolean;
+  /**
+   * Verifies every stored signature at this start, as the conversation specification words it. That takes about a second for 1,000
+   * posts. By default, a MAC under the agent's key proves that the older records are unchanged since they were verified.
+   *
+   * It applies whenever this tab starts the engine, and not while another tab runs it. An `AgentObject` has no such option.
+   */
+  readonly verifyAll?: boolean;
   /** The one-time token for this name, or the deployment's shared admission token, if the operator requires one. */
   readonly admissionToken?: string;
   /**
@@ -116,7 +123,7 @@ export interface EndpointOptions extends InvitationOptions {
   readonly logger?: Logger | undefined;
   /** Cancels opening. Has no effect once the endpoint is open. */
   readonly signal?: AbortSignal;
-  /** Called with the progress of opening, which takes a while for a long history. */
+  /** Called with the progress of opening, which takes a while if every signature of a long history is verified. */
   readonly onOpening?: (progress: OpeningProgress) => void;
   /**
    * Where the wasm module is, when the bundler does not keep `conclave_web_client_bg.wasm` beside this module. Outside a
@@ -180,6 +187,7 @@ const OPEN: Names<OpenOptions> = {
   fetch: true,
   registryKey: true,
   confirmAddress: true,
+  verifyAll: true,
   admissionToken: true,
   store: true,
   storageName: true,

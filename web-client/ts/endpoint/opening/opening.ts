@@ -89,6 +89,8 @@ async function join<T extends object>(
   const problem = admissionToken !== undefined && cleartextProblem(new URL(url));
   if (problem) throw invalidOptions(`\`url\` ${problem}`);
   if (name !== undefined && user !== undefined) throw invalidOptions("pass either `name` or `user`");
+  const { verifyAll = false } = options;
+  if (typeof verifyAll !== "boolean") throw invalidOptions("`verifyAll` is not a boolean");
   if (newDevices !== "accept" && newDevices !== "ask") throw invalidOptions('`newDevices` is not "accept" or "ask"');
   signal?.throwIfAborted();
   const [host, named] = selectHost(options);
@@ -115,6 +117,7 @@ async function join<T extends object>(
     fingerprint: registryKey && (await parseExpectedKey(registryKey)).fingerprint,
     address: storedAddress(url),
     confirmAddress: options.confirmAddress === true,
+    verifyAll,
     admissionToken,
     store,
     isShared: share !== false,

@@ -64,8 +64,8 @@ export async function readOnlyOptions(options: OpenOptions, url: string): Promis
     original.tables.length > 0 ? MemoryDatabase.copyOf(original) : undefined,
   );
   if (snapshot === undefined) throw new ConclaveError("not-found", `there is no store of ${user ?? name} to read here`);
-  const { registryKey, newDevices, logger, signal, onOpening, wasm } = options;
-  const kept = { name, user, registryKey, newDevices, logger, signal, onOpening, wasm };
+  const { registryKey, newDevices, verifyAll, logger, signal, onOpening, wasm } = options;
+  const kept = { name, user, registryKey, newDevices, verifyAll, logger, signal, onOpening, wasm };
   const fetch = () => Promise.reject(refusal());
   // A new address needs confirming only because it would see the agent's signed token, and nothing is sent here.
   return { ...kept, url, fetch, confirmAddress: true, [HOST]: snapshotHost(host, store, snapshot) } as OpenOptions;

@@ -17,7 +17,6 @@ import { Broadcast } from "../../rules/util/broadcast.js";
 import { Deferred } from "../../rules/util/deferred.js";
 import { nextTask } from "../time/yield.js";
 import { StorageUse } from "./storage_use.js";
-import type { Check, CheckerPool } from "./stored_records/pool.js";
 
 /** Keeps the latest event of each subject, and passes every event to the watchers. */
 export class EventHub {
@@ -32,10 +31,8 @@ export class EventHub {
   /** Wakes the calls that wait for a delivery. */
   readonly deliveries = new Broadcast<true>();
   readonly keys = new KnownKeys();
-  /** The module calls this and the next three: to yield, to verify stored records on other threads, and to report its start-up. */
+  /** The module calls this and the next: to yield, and to report its start-up. */
   readonly nextTask = nextTask;
-  readonly startCheckers: () => Promise<boolean>;
-  readonly checkRecords: Check;
   readonly opening: (progress: OpeningProgress) => void;
   /** The module calls it when the topics that it reads may have changed. `PushReconciler` sets it. */
   topicsChanged: () => void = () => undefined;
@@ -43,11 +40,9 @@ export class EventHub {
   readonly #lazy: Host["lazy"];
   #connection: ConnectionEvent | undefined;
 
-  constructor(host: Host, store: string, onOpening: OpenOptions["onOpening"], pool: CheckerPool, log: Log) {
+  constructor(host: Host, store: string, onOpening: OpenOptions["onOpening"], log: Log) {
     this.log = log;
     this.#lazy = host.lazy;
-    this.startCheckers = () => pool.start();
-    this.checkRecords = (batch) => pool.check(batch);
     this.storage = new StorageUse(host, store, (event) => this.#emit(event));
     this.opening = (progress) => onOpening?.(progress);
     this.#emitConnection("connecting");
@@ -115,6 +110,10 @@ export class EventHub {
 
   logPublishFailure(reason: string): void {
     this.log.debug("publish failed", { reason });
+  }
+
+  logFullCheck(reason: string): void {
+    this.log.info("verifying every stored signature", { reason: withoutQuotation(reason) });
   }
 
   logFailure(work: string, failure: unknown): void {

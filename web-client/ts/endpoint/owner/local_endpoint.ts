@@ -33,7 +33,6 @@ import { PushReconciler } from "./push/reconciler.js";
 import type { Target } from "./push/recipient.js";
 import { Sends } from "./sends.js";
 import { untilSettled } from "./settled.js";
-import { CheckerPool, type StartThreads } from "./stored_records/pool.js";
 import { sweep } from "./sweep.js";
 import { fetchTimestamp } from "./timestamp.js";
 
@@ -48,6 +47,7 @@ export interface EndpointSettings extends Partial<Login> {
   /** `url` as the store records it. */
   readonly address: string;
   readonly confirmAddress: boolean;
+  readonly verifyAll: boolean;
   /** The result of `encodeRegistryKey`. */
   readonly registryKey: string | undefined;
   /** The fingerprint of that key. */
@@ -236,7 +236,6 @@ export async function openLocalEndpoint(
   settings: EndpointSettings,
   connection: Connection,
   onOpening: OpenOptions["onOpening"],
-  startThreads: StartThreads | undefined,
   signal: AbortSignal,
 ): Promise<LocalEndpoint> {
   const { name, principalId, store, wasm } = settings;
@@ -246,15 +245,13 @@ export async function openLocalEndpoint(
   );
   if (isNewer(values)) throw newerValues(values);
   const log = connection.log.child(settings.user ?? name);
-  const pool = new CheckerPool(startThreads, log);
-  const events = new EventHub(host, store, onOpening, pool, log);
+  const events = new EventHub(host, store, onOpening, log);
   const backlogBytes = host.lazy && OBJECT_BACKLOG_BYTES;
   const transport = new CoreTransport(connection.withLog(log), (event) => events.progress(event), backlogBytes);
   // Not raced against the signal: the module stops itself, and has closed the store when this rejects.
   const opening = core.open({ ...settings, vault: host.vault(store) }, transport, events, whenAborted(signal));
   opening.then(() => events.ended.promise).then(transport.close, transport.close);
   const handle = await opening
-    .finally(() => pool.close())
     .catch((thrown: unknown) => Promise.reject(withStoreNamed(fromCore(thrown), name, host, store)));
   const push = new PushReconciler(handle, transport, events, host.lazy);
   const { retired } = transport;

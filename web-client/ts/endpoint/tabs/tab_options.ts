@@ -5,7 +5,6 @@
 import type { OpenOptions } from "../deployment/open_options.js";
 import type { Host } from "../host/host.js";
 import { type EndpointSettings, openLocalEndpoint } from "../owner/local_endpoint.js";
-import type { StartThreads } from "../owner/stored_records/pool.js";
 import type { Connection } from "../transport/connection.js";
 import type { TabOptions } from "./tab_client.js";
 
@@ -15,10 +14,9 @@ export function tabOptions(
   settings: EndpointSettings,
   connection: Connection,
   onOpening: OpenOptions["onOpening"],
-  startThreads?: StartThreads,
 ): TabOptions {
   const { name, principalId, fingerprint, store, isShared } = settings;
-  const run = (signal: AbortSignal) => openLocalEndpoint(host, settings, connection, onOpening, startThreads, signal);
+  const run = (signal: AbortSignal) => openLocalEndpoint(host, settings, connection, onOpening, signal);
   return {
     host,
     store,

@@ -35,6 +35,8 @@ pub struct Local {
     pub policy: Policy,
     /// What the Router promises about a publish.
     pub router: RouterKind,
+    /// Whether a start verifies every stored signature, also of the records that a MAC covers.
+    pub verify_all: bool,
 }
 
 impl Local {
@@ -49,6 +51,7 @@ impl Local {
             history: WireVersions::history(),
             policy: Policy::default(),
             router: RouterKind::default(),
+            verify_all: false,
         }
     }
 

@@ -1,8 +1,8 @@
 //! Verifies a store and builds the engine from it. Start at `Startup`.
 //!
 //! Every row is verified before use. One invalid row fails the startup; nothing is repaired, skipped or deleted.
+//! The signatures of old records were verified before, so a MAC stands for them (decision 0085).
 
-mod record_batch;
 mod transport;
 mod watched;
 
@@ -16,7 +16,7 @@ use crate::engine::io::text::utf8;
 use crate::engine::io::{Context, Corruption, Effect, Local, OpenError, Step, StepBuilder};
 use crate::engine::notices::Notices;
 use crate::engine::protocol::stored::{
-    Completions, Loading, Trust, Verifier, corrupt, posts_by_conversation, require_on_page, stored_ids,
+    Completions, Loading, MacCheck, Trust, corrupt, posts_by_conversation, require_on_page, stored_ids,
 };
 use crate::engine::protocol::{Conversations, Numbers, Shared};
 use crate::engine::topics::{Tombstones, Topics, Watched};
@@ -24,43 +24,51 @@ use crate::store::rows::{
     BucketsRow, CertifiedRecordRow, ConversationStateRow, DeletionRow, IdentityBindingRow, PAGE_RECORDS,
     PostIntentRow, RecordPageRow, Sequence, TombstoneRow, WatchedConversationRow,
 };
-use crate::store::transition::BindIdentity;
+use crate::store::transition::{BindIdentity, KeepMac};
 use crate::store::{Key, KeyPart, Row, Snapshot, Table};
 use crate::values::ConversationId;
 
-pub use self::record_batch::{RecordBatch, RecordChecker};
 pub use self::transport::admit_outbox;
 pub(super) use self::transport::{load_pending, next_number};
 pub(super) use self::watched::load_watched;
 
 impl Engine {
-    /// Opens an engine from all rows of a store by running [`Startup`] to the end.
+    /// Opens an engine from all rows of a store by running [`Startup`] to the end, and its [fallback](Startup::fallback).
     ///
     /// # Errors
     /// [`OpenError`]; see [`Startup::begin`] and [`Startup::finish`].
     pub fn open(local: Local, rows: &Snapshot, context: Context<'_>) -> Result<(Engine, Step), OpenError> {
-        let mut startup = Startup::begin(local, rows)?;
-        for (key, bytes) in rows.range(Table::CertifiedRecords, &Key::default()) {
-            startup.verify_record(key, bytes)?;
-        }
-        startup.finish(context)
+        let run = |local: Local| {
+            let mut startup = Startup::begin(local, rows)?;
+            for (key, bytes) in rows.range(Table::CertifiedRecords, &Key::default()) {
+                startup.verify_record(key, bytes)?;
+            }
+            while !startup.advance()? {}
+            Ok(startup)
+        };
+        run(local.clone())
+            .or_else(|error| run(Startup::fallback(local, &error).ok_or(error)?))?
+            .finish(context)
     }
 }
 
 /// Verifies a store one certified record at a time, so that a browser page stays responsive.
 ///
-/// The caller passes each certified record in key order to [`verify_record`](Self::verify_record) or
-/// [`delegate`](Self::delegate), and may then drop it. Next it calls [`advance`](Self::advance) and [`finish`](Self::finish).
+/// The caller passes each certified record in key order to [`verify_record`](Self::verify_record), and may then drop it. Next
+/// it calls [`advance`](Self::advance) and [`finish`](Self::finish). After an error it tries the [`fallback`](Self::fallback).
 ///
 /// The caller decides when to pause; this type reads no clock. Dropping it has no side effects.
 pub struct Startup<'a> {
     rows: &'a Snapshot,
     local: Local,
+    /// The engine takes it over, because the newest records are the first that an app reads.
     memory: EvidenceMemory,
     identity: IdentityBindingRow,
     posts: LiteMap<ConversationId, Vec<PostIntentRow>>,
     unloaded: std::vec::IntoIter<ConversationId>,
-    loading: Option<Loading>,
+    loading: Option<(Loading, MacCheck)>,
+    /// The MACs that this start has extended or replaced.
+    new_macs: Vec<KeepMac>,
     /// The stored page of the latest record, if a lazy engine has made one.
     page: Option<RecordPageRow>,
     /// The forgotten conversations that have records left.
@@ -71,8 +79,6 @@ pub struct Startup<'a> {
     watched: LiteMap<ConversationId, Box<Watched>>,
     verified: u64,
     total: u64,
-    /// How many delegated records are not confirmed yet.
-    unconfirmed: usize,
 }
 
 impl<'a> Startup<'a> {
@@ -108,25 +114,35 @@ impl<'a> Startup<'a> {
         require_no_orphans(rows, &ids)?;
         Ok(Startup {
             rows,
-            // Each stored statement is verified only once, so a cache would not help.
-            memory: EvidenceMemory::new(0),
+            memory: EvidenceMemory::default(),
             identity,
             posts: posts_by_conversation(rows)?,
             unloaded: ids.into_iter(),
             loading: None,
+            new_macs: Vec::new(),
             page: None,
             deletions: rows.below(&DeletionRow::prefix())?,
             conversations: LiteMap::new(),
             unloaded_entries: rows.rows()?.into_iter(),
             watched: LiteMap::new(),
             verified: 0,
-            unconfirmed: 0,
             total: states
                 .iter()
                 .filter_map(ConversationStateRow::records)
                 .fold(0, u64::saturating_add),
             completions: Completions::new(local.card.agent_id()),
             local,
+        })
+    }
+
+    /// Returns what to begin again with after `error`, or `None` if the error is final.
+    ///
+    /// Only a start that verifies every signature may refuse a store as corrupt: a MAC that does not match proves nothing,
+    /// and does not say which row has changed.
+    pub fn fallback(local: Local, error: &OpenError) -> Option<Local> {
+        (!local.verify_all && matches!(error, OpenError::Corrupt(_))).then_some(Local {
+            verify_all: true,
+            ..local
         })
     }
 
@@ -142,45 +158,10 @@ impl<'a> Startup<'a> {
     pub fn verify_record(&mut self, key: &Key, bytes: &[u8]) -> Result<(), OpenError> {
         let row = CertifiedRecordRow::decode(key, bytes)?;
         if !self.skip_if_forgotten(&row) {
-            self.take_record(&row, Verifier::Loader)?;
+            self.take_record(&row)?;
             self.verified += 1;
         }
         Ok(())
-    }
-
-    /// Removes the first few of the next `rows` and checks their place in the chain. Returns them for a [`RecordChecker`],
-    /// or `None` if none is left. The caller must [confirm](Self::confirm) the batch before it finishes.
-    ///
-    /// # Errors
-    /// As [`verify_record`](Self::verify_record).
-    pub fn delegate(&mut self, rows: &mut &[(Key, Vec<u8>)]) -> Result<Option<RecordBatch>, OpenError> {
-        let mut batch: Option<RecordBatch> = None;
-        while let Some((key, bytes)) = rows.split_off_first() {
-            let row = CertifiedRecordRow::decode(key, bytes)?;
-            if self.skip_if_forgotten(&row) {
-                continue;
-            }
-            self.take_record(&row, Verifier::Caller)?;
-            self.unconfirmed += 1;
-            let loading = self
-                .loading
-                .as_ref()
-                .expect("the record's conversation is being loaded");
-            let batch =
-                batch.get_or_insert_with(|| RecordBatch::new(&self.local.registry, loading.membership()));
-            batch.push(&row);
-            let is_of_another = |(next, _): &(Key, _)| next.parts().first() != key.parts().first();
-            if batch.is_full() || rows.first().is_some_and(is_of_another) {
-                break;
-            }
-        }
-        Ok(batch)
-    }
-
-    /// Records that a [`RecordChecker`] has accepted a batch of this startup.
-    pub fn confirm(&mut self, batch: RecordBatch) {
-        self.unconfirmed -= batch.records();
-        self.verified += batch.records() as u64;
     }
 
     /// Returns whether a record only waits to be deleted. Such a record is counted, but not verified.
@@ -195,13 +176,13 @@ impl<'a> Startup<'a> {
     }
 
     /// Appends a record to its conversation, after finishing the conversations before that one.
-    fn take_record(&mut self, row: &CertifiedRecordRow, verifier: Verifier) -> Result<(), OpenError> {
+    fn take_record(&mut self, row: &CertifiedRecordRow) -> Result<(), OpenError> {
         loop {
-            if let Some(loading) = &mut self.loading
+            if let Some((loading, mac)) = &mut self.loading
                 && *loading.membership().conversation_id() == row.conversation_id
             {
                 let mut trust = Trust::new(&self.local, &mut self.memory);
-                let facts = loading.step(row, verifier, &mut self.completions, &mut trust)?;
+                let facts = loading.step(row, mac.take(row), &mut self.completions, &mut trust)?;
                 if row.ordinal.is_multiple_of(PAGE_RECORDS) {
                     let key = RecordPageRow::key_of(row.conversation_id, row.ordinal / PAGE_RECORDS);
                     self.page = self.rows.row(&key)?;
@@ -224,18 +205,27 @@ impl<'a> Startup<'a> {
     /// Finishes the conversation that is being loaded, and begins the next. Returns false if there is none.
     fn next_conversation(&mut self) -> Result<bool, OpenError> {
         let mut trust = Trust::new(&self.local, &mut self.memory);
-        if let Some(loading) = self.loading.take() {
-            let id = *loading.membership().conversation_id();
-            let posts = self.posts.remove(&id).unwrap_or_default();
-            let conversation = loading.finish(self.rows, posts, &self.local, &mut trust)?;
-            self.conversations.insert(id, conversation);
+        if let Some((loading, mac)) = self.loading.take() {
+            let conversation_id = *loading.membership().conversation_id();
+            let posts = self.posts.remove(&conversation_id).unwrap_or_default();
+            let mut conversation = loading.finish(self.rows, posts, &self.local, &mut trust)?;
+            let (mac, is_new) = mac.finish()?;
+            conversation.resume_mac(mac);
+            self.conversations.insert(conversation_id, conversation);
+            self.new_macs
+                .extend(is_new.then_some(KeepMac { conversation_id, mac }));
         }
-        let next = self
-            .unloaded
-            .next()
-            .map(|id| Loading::begin(self.rows, id, &mut trust));
-        self.loading = next.transpose()?;
-        Ok(self.loading.is_some())
+        let Some(id) = self.unloaded.next() else {
+            return Ok(false);
+        };
+        let loading = Loading::begin(self.rows, id, &mut trust)?;
+        let mac = MacCheck::begin(
+            &self.local,
+            loading.membership(),
+            self.rows.required(&Key::of(id))?,
+        );
+        self.loading = Some((loading, mac));
+        Ok(true)
     }
 
     /// After the last certified record: verifies one more conversation or entry. Returns true when all are verified.
@@ -277,18 +267,13 @@ impl<'a> Startup<'a> {
 
     /// Finishes any remaining verification and returns the engine with its first step.
     ///
-    /// The step binds the store to the agent and repeats all unacknowledged deliveries in order. The engine sends and
+    /// The step binds the store to the agent, stores the new MACs and repeats all unacknowledged deliveries in order. The engine sends and
     /// reads nothing before the first [`Input::RouterInstance`](crate::engine::Input::RouterInstance).
     ///
     /// # Errors
-    /// As `advance`, and [`OpenError::Corrupt`] for an invalid envelope, counter or cursor, or for a batch
-    /// that was not confirmed.
+    /// As `advance`, and [`OpenError::Corrupt`] for an invalid envelope, counter or cursor.
     pub fn finish(mut self, context: Context<'_>) -> Result<(Engine, Step), OpenError> {
         while !self.advance()? {}
-        if self.unconfirmed > 0 {
-            let problem = "not every row is verified";
-            return Err(Corruption::at(Table::CertifiedRecords, &Key::default(), problem).into());
-        }
         let numbers = load_numbers(self.rows, &self.completions)?;
         let (engine, builder) = self.build(numbers, context)?;
         Ok((engine, builder.step))
@@ -307,18 +292,23 @@ impl<'a> Startup<'a> {
             identity,
             deletions,
             completions,
+            memory,
+            new_macs,
             mut conversations,
             ..
         } = self;
         let mut builder = StepBuilder::new(context);
         builder.commit(BindIdentity { identity });
+        for mac in new_macs {
+            builder.commit(mac);
+        }
         let outbox = load_outbox(rows, &local, &mut conversations)?;
         let (deliveries, pending) = completions.into_deliveries();
         builder
             .step
             .effects
             .extend(pending.into_iter().map(Effect::Deliver));
-        let shared = Shared::new(local, numbers, outbox, deliveries);
+        let shared = Shared::new(local, numbers, outbox, deliveries, memory);
         let topics = Topics::new(watched, next_number(rows, Sequence::Watch)?);
         let feeds = Feeds::new(rows.rows()?);
         let notices = Notices::load(rows.rows()?, &conversations, &shared)?;

@@ -102,6 +102,30 @@ const TEXT: u8 = 1;
 /// Added to a member's index if its statement is text.
 const AS_TEXT: u8 = 128;
 
+impl PackedRecord {
+    /// The end of a record's row, from its action on.
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        let mut bytes = Vec::new();
+        match &self.action {
+            PackedAction::Post(post) => put_field(&mut bytes, POST, post),
+            PackedAction::Text(text) => put_field(&mut bytes, TEXT, text),
+        }
+        for statements in [&self.signatures, &self.votes] {
+            bytes.push(statements.len() as u8);
+            for PackedStatement { member, form } in statements {
+                match form {
+                    StatementForm::Signature(signature) => {
+                        bytes.push(*member);
+                        bytes.extend_from_slice(signature);
+                    }
+                    StatementForm::Text(text) => put_field(&mut bytes, AS_TEXT | member, text),
+                }
+            }
+        }
+        bytes
+    }
+}
+
 impl CertifiedRecordRow {
     /// The key of the record at a position of the chain.
     pub fn key_of(conversation_id: ConversationId, ordinal: u64) -> Key {
@@ -131,22 +155,7 @@ impl Row for CertifiedRecordRow {
                 bytes.extend_from_slice(&delivery.delivery_sequence.to_be_bytes());
             }
         }
-        match &self.packed.action {
-            PackedAction::Post(post) => put_field(&mut bytes, POST, post),
-            PackedAction::Text(text) => put_field(&mut bytes, TEXT, text),
-        }
-        for statements in [&self.packed.signatures, &self.packed.votes] {
-            bytes.push(statements.len() as u8);
-            for PackedStatement { member, form } in statements {
-                match form {
-                    StatementForm::Signature(signature) => {
-                        bytes.push(*member);
-                        bytes.extend_from_slice(signature);
-                    }
-                    StatementForm::Text(text) => put_field(&mut bytes, AS_TEXT | member, text),
-                }
-            }
-        }
+        bytes.extend(self.packed.encode());
         bytes
     }
 

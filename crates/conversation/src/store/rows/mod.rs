@@ -5,6 +5,7 @@
 
 mod buckets;
 mod certified;
+mod chain_mac;
 mod ids;
 mod notice;
 mod page;
@@ -23,6 +24,7 @@ pub use buckets::{BucketsRow, Budget, StoredBucket};
 pub use certified::{
     CertifiedRecordRow, DeliveryState, Origin, PackedAction, PackedRecord, PackedStatement, StatementForm,
 };
+pub use chain_mac::{ChainMac, MacTag};
 pub use ids::{Feed, Party, SubjectId};
 pub use notice::NoticeRow;
 pub use page::{PAGE_RECORDS, RecordFacts, RecordPageRow};
@@ -108,6 +110,9 @@ pub struct ConversationStateRow {
     pub head_record_hash: Option<RecordHash>,
     /// The head's ordinal, from 0; -1 while the conversation is empty.
     pub head_ordinal: i64,
+    /// What proves that the old records are still those that were verified.
+    #[serde(default, skip_serializing_if = "ChainMac::is_empty")]
+    pub mac: ChainMac,
 }
 row!(ConversationStateRow, ConversationState, |row| Key::of(
     row.conversation_id

@@ -4,7 +4,9 @@ use super::tombstone::{is_forgotten, tombstone_read};
 use super::{
     Decision, Read, ReadSet, Refusal, Sequence, Table, Write, put_once, row_of, sequence_read, take_number,
 };
-use crate::store::rows::{AnchorRow, ConversationStateRow, IdentityBindingRow, MembershipRow, PostIntentRow};
+use crate::store::rows::{
+    AnchorRow, ChainMac, ConversationStateRow, IdentityBindingRow, MembershipRow, PostIntentRow,
+};
 use crate::store::{Key, Row};
 
 /// Bind the store to an agent. Conflicts if the store is bound to a different agent or card.
@@ -64,6 +66,7 @@ impl Foundation {
             current_anchor_hash: self.anchor.anchor_hash,
             head_record_hash: None,
             head_ordinal: -1,
+            mac: ChainMac::default(),
         }
     }
 

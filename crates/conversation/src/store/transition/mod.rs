@@ -27,7 +27,7 @@ pub use lock::{LockGenesis, LockProposal, SupersedeLock};
 pub use notice::{CloseNotice, KeepNotice};
 pub use outbox::{AttachObligation, BeginOutbound, CompleteOutbound, DiscardOutbound, Enqueue};
 pub use reanchor::{HeadLock, LeaveAnchor, RestartEmpty, StageReanchor};
-pub use record::{CertifyRecord, Completion, DropPage, KeepPage, StageRecord};
+pub use record::{CertifyRecord, Completion, DropPage, KeepMac, KeepPage, StageRecord};
 pub use summary::KeepSummary;
 pub use tombstone::{DeleteRecords, ForgetConversation};
 pub use transport::{AdvanceCursor, UnwatchConversation, WatchConversation};
@@ -75,6 +75,7 @@ transitions! {
     AddLateEvidence,
     StageRecord,
     CertifyRecord,
+    KeepMac,
     KeepPage,
     DropPage,
     StageReanchor,

@@ -1,4 +1,4 @@
-//! Staging a record, and certifying it. Also the pages of old records.
+//! Staging a record, and certifying it. Also the MAC and the pages of old records.
 
 use super::evidence::require_no_candidate_away;
 use super::{
@@ -6,8 +6,9 @@ use super::{
     take_number,
 };
 use crate::store::rows::{
-    CertifiedRecordRow, ConversationStateRow, DeliveryState, EvidenceKind, EvidenceRow, IdentityBindingRow,
-    ObligationRow, Origin, PackedRecord, PostIntentRow, ProposalLockRow, RecordPageRow, StagedRecordRow,
+    CertifiedRecordRow, ChainMac, ConversationStateRow, DeliveryState, EvidenceKind, EvidenceRow,
+    IdentityBindingRow, ObligationRow, Origin, PackedRecord, PostIntentRow, ProposalLockRow, RecordPageRow,
+    StagedRecordRow,
 };
 use crate::store::{Key, Row};
 use crate::values::ConversationId;
@@ -216,6 +217,29 @@ impl CertifyRecord {
                 Ok((Origin::Remote(delivery), counted))
             }
         }
+    }
+}
+
+/// Replace the MAC of a conversation's old records.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct KeepMac {
+    /// The conversation.
+    pub conversation_id: ConversationId,
+    /// The new MAC.
+    pub mac: ChainMac,
+}
+
+impl KeepMac {
+    pub(super) fn reads(&self) -> Vec<Read> {
+        vec![Read::Row(Table::ConversationState, Key::of(self.conversation_id))]
+    }
+
+    pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
+        let state = ConversationStateRow {
+            mac: self.mac,
+            ..require_state(reads, self.conversation_id)?
+        };
+        Ok(Decision::applied(vec![state.put()]))
     }
 }
 

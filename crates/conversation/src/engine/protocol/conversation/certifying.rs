@@ -4,10 +4,10 @@ use super::{Conversation, Fact, Shared};
 use crate::binding::HintedMessage;
 use crate::certificates::VerifiedEvidence;
 use crate::engine::io::{Delivery, Effect, Ignored, RecoveryReason, Stage, StepBuilder, take};
-use crate::engine::protocol::durability::Due;
-use crate::engine::protocol::stored::pack_record;
+use crate::engine::protocol::durability::{ActionProgress, Due};
+use crate::engine::protocol::stored::{MacKey, pack_parts, pack_record};
 use crate::store::rows::{DeliveryState, ObligationRow};
-use crate::store::transition::{CertifyRecord, Completion, StageRecord};
+use crate::store::transition::{CertifyRecord, Completion, KeepMac, StageRecord};
 use crate::values::{
     CertifiedRecord, DeliveryToken, DirectPacket, DurabilityVoteKind, DurabilityVoteStatement, Plaintext,
     RecordHash,
@@ -136,7 +136,9 @@ impl Conversation {
             *record.anchor_hash(),
             &self.membership,
         );
-        self.recent.push(action, ordinal);
+        if let Some(old) = self.recent.push(action, ordinal) {
+            self.cover_record(&old, shared, builder);
+        }
         self.early.on_certified(&record_hash);
         self.authoring.close(self.id(), builder);
         self.intents.on_certified(post, record_hash, builder);
@@ -150,6 +152,21 @@ impl Conversation {
         } else {
             self.move_on(shared, builder);
         }
+    }
+
+    /// Extends the MAC over a record that takes no more late signatures. Its row is rebuilt from memory, because the store may have changed.
+    fn cover_record(&mut self, old: &ActionProgress, shared: &Shared, builder: &mut StepBuilder<'_>) {
+        if old.ordinal() != Some(self.mac.records) {
+            return;
+        }
+        let record = old.record();
+        let packed = pack_parts(record.core(), old.signatures(), old.votes(), &self.membership);
+        let hashes = (record.hash(), record.anchor_hash());
+        self.mac = MacKey::new(&shared.local, &self.membership).extend(self.mac, hashes, &packed);
+        builder.commit(KeepMac {
+            conversation_id: self.id(),
+            mac: self.mac,
+        });
     }
 
     /// Builds the record's completion: a finished local post, or a pending delivery and its effect.

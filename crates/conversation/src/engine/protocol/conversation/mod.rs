@@ -52,6 +52,7 @@ use super::resend_state::ResendState;
 use super::stall::Reported;
 use super::voting::Voting;
 use crate::membership::Membership;
+use crate::store::rows::ChainMac;
 use crate::values::ConversationId;
 
 pub(crate) use self::facts::Fact;
@@ -82,6 +83,8 @@ pub(crate) struct Conversation {
     // The certified history.
     chain: Chain,
     recent: Recent,
+    /// Covers the records before `recent`. A lazy engine resumes no MAC, so there it may cover none.
+    mac: ChainMac,
     early: EarlyRecords,
 
     // The way of the next post. The locked action moves from `voting` to `recent` when it is certified.
@@ -121,6 +124,7 @@ impl Conversation {
             membership,
             chain,
             recent,
+            mac: ChainMac::default(),
             early: EarlyRecords::default(),
             intents,
             authoring: Authoring::default(),
@@ -139,6 +143,11 @@ impl Conversation {
     /// the first record.
     pub(crate) fn set_topic(&mut self, topic: TopicFacts) {
         self.topic = topic;
+    }
+
+    /// Continues the MAC that a start has computed.
+    pub(crate) fn resume_mac(&mut self, mac: ChainMac) {
+        self.mac = mac;
     }
 
     fn id(&self) -> ConversationId {

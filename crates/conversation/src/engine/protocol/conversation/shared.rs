@@ -48,13 +48,19 @@ pub(crate) struct Shared {
 }
 
 impl Shared {
-    pub(crate) fn new(local: Local, numbers: Numbers, outbox: Outbox, deliveries: Deliveries) -> Self {
+    pub(crate) fn new(
+        local: Local,
+        numbers: Numbers,
+        outbox: Outbox,
+        deliveries: Deliveries,
+        memory: EvidenceMemory,
+    ) -> Self {
         Shared {
             local_id: local.card.agent_id(),
             local,
             instance: None,
             numbers,
-            memory: EvidenceMemory::default(),
+            memory,
             outbox,
             deliveries,
             answer_budget: AnswerBudget::default(),

@@ -9,13 +9,12 @@ use crate::engine::io::limits::RETAINED_ACTIONS_MAX;
 pub(crate) struct Recent(Vec<ActionProgress>);
 
 impl Recent {
-    /// Takes the new head, which is certified at `ordinal`. Drops the oldest action if there is no room.
-    pub(crate) fn push(&mut self, mut head: ActionProgress, ordinal: u64) {
+    /// Takes the new head, which is certified at `ordinal`. Returns the oldest action if there is no room for it.
+    pub(crate) fn push(&mut self, mut head: ActionProgress, ordinal: u64) -> Option<ActionProgress> {
         head.phase = Phase::Certified { ordinal };
-        if self.0.len() >= RETAINED_ACTIONS_MAX {
-            self.0.remove(0);
-        }
+        let oldest = (self.0.len() >= RETAINED_ACTIONS_MAX).then(|| self.0.remove(0));
         self.0.push(head);
+        oldest
     }
 
     pub(crate) fn head(&self) -> Option<&ActionProgress> {

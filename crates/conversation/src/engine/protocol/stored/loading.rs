@@ -4,7 +4,7 @@ use super::evidence::load_evidence;
 use super::intents::load_intents;
 use super::pages::paged;
 use super::{ChainWalk, Completions, Foundations, Trust, corrupt, load_record, require, verify_row};
-use crate::certificates::Subject;
+use crate::certificates::{EvidenceMemory, Subject};
 use crate::engine::io::limits::RETAINED_ACTIONS_MAX;
 use crate::engine::io::{Corruption, Local};
 use crate::engine::protocol::authoring::{Intents, KeyedPost};
@@ -21,13 +21,13 @@ use crate::store::{Key, Row, Snapshot, Table};
 use crate::values::{ActionCore, ClosedValue, ConversationId, ReanchorBody, RecordHash};
 use crate::verification::{VerifiedAction, VerifiedRecordCore};
 
-/// Who verifies the hashes and signatures of a certified record.
+/// What vouches for the hashes and signatures of a certified record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Verifier {
-    /// [`Loading::step`] does.
+    /// [`Loading::step`] verifies them.
     Loader,
-    /// Its caller has the same row verified elsewhere.
-    Caller,
+    /// They were verified before, and the caller checks the MAC that says so.
+    Mac,
 }
 
 /// A conversation whose chain is being verified.
@@ -100,7 +100,8 @@ impl Loading {
                 ActionProgress::of_certificates(unpacked.record, unpacked.signatures, unpacked.votes);
             self.recent.push(progress, row.ordinal);
         } else if verifier == Verifier::Loader {
-            verify_row(row, action, membership, trust.memory)?;
+            // Nobody is about to read an old record, so its statements would only fill the cache.
+            verify_row(row, action, membership, &mut EvidenceMemory::new(0))?;
         }
         Ok(facts)
     }

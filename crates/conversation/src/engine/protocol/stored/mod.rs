@@ -6,6 +6,7 @@ mod evidence;
 mod intents;
 mod items;
 mod loading;
+mod mac;
 mod packing;
 mod pages;
 #[cfg(any(test, feature = "test-support"))]
@@ -35,12 +36,13 @@ use crate::verification::{
 pub(crate) use self::completions::Completions;
 pub(crate) use self::intents::posts_by_conversation;
 pub(crate) use self::loading::{Loading, Verifier};
+pub(crate) use self::mac::{MacCheck, MacKey};
 #[cfg_attr(
     not(feature = "test-support"),
     allow(unreachable_pub, reason = "tests build rows with it")
 )]
 pub use self::packing::pack_record;
-pub(crate) use self::packing::{pack_statement, unpack_action, verify_row};
+pub(crate) use self::packing::{pack_parts, pack_statement, unpack_action, verify_row};
 pub(crate) use self::pages::{old_pages, page_reads, require_on_page, verify_page};
 #[cfg(any(test, feature = "test-support"))]
 pub use self::unfolding::unfold;

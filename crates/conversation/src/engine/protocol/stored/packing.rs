@@ -28,7 +28,21 @@ pub(crate) struct UnpackedRecord {
     allow(unreachable_pub, reason = "tests build rows with it")
 )]
 pub fn pack_record(certified: &VerifiedCertifiedRecord, membership: &Membership) -> PackedRecord {
-    let core = certified.record_core();
+    pack_parts(
+        certified.record_core(),
+        certified.signatures(),
+        certified.votes(),
+        membership,
+    )
+}
+
+/// Like [`pack_record`], for a certified record with the signatures and votes that came later.
+pub(crate) fn pack_parts(
+    core: &RecordCore,
+    signatures: &SignerMap,
+    votes: &SignerMap,
+    membership: &Membership,
+) -> PackedRecord {
     let post = match core {
         RecordCore::Post(core) => pack_post(&core.action, membership),
         RecordCore::Genesis(_) => None,
@@ -44,8 +58,8 @@ pub fn pack_record(certified: &VerifiedCertifiedRecord, membership: &Membership)
             || PackedAction::Text(core.to_action().encode()),
             PackedAction::Post,
         ),
-        signatures: pack_all(certified.signatures()),
-        votes: pack_all(certified.votes()),
+        signatures: pack_all(signatures),
+        votes: pack_all(votes),
     }
 }
 

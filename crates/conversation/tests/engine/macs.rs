@@ -1,0 +1,254 @@
+//! Tests that a start which relies on MACs opens exactly the stores that the full check opens (decision 0085).
+
+use conclave_conversation::engine::limits::RETAINED_ACTIONS_MAX;
+use conclave_conversation::engine::{Context, Engine, Local, OpenError, Step};
+use conclave_conversation::store::rows::{
+    CertifiedRecordRow, ChainMac, ConversationStateRow, MacTag, PackedAction, PackedRecord, StatementForm,
+};
+use conclave_conversation::store::{Key, Row, Snapshot, Transition};
+use conclave_conversation::test_support::SECOND_VERSION;
+use conclave_crypto::hook::verifications;
+use conclave_crypto::randomness::SeededRandomness;
+use conclave_crypto::{WIRE_VERSION, WireVersions};
+
+use super::world::World;
+
+const RETAINED: u64 = RETAINED_ACTIONS_MAX as u64;
+
+/// Member 0 posts to all, and each post is certified before the next.
+fn post(world: &mut World, posts: u64) {
+    for _ in 0..posts {
+        world.send(0, &world.everyone(), "text");
+        world.settle();
+    }
+}
+
+/// A store with a direct conversation and six posts among four, and the second of those, which is covered. Also returns its
+/// author's index.
+fn long_store() -> (Local, Snapshot, CertifiedRecordRow, usize) {
+    let mut world = World::new(4);
+    let everyone = world.everyone();
+    world.send(0, &world.membership(&[0, 1]), "direct");
+    post(&mut world, 6);
+    let rows = world.members[1].store.snapshot();
+    let record = rows.row(&CertifiedRecordRow::key_of(*everyone.conversation_id(), 1));
+    let record: CertifiedRecordRow = record.unwrap().unwrap();
+    assert_eq!(state_of(&rows, &record).mac.records, 2);
+    let author = everyone.index_of(&world.members[0].id()).unwrap();
+    (world.members[1].local(), rows, record, author)
+}
+
+fn state_of(rows: &Snapshot, record: &CertifiedRecordRow) -> ConversationStateRow {
+    rows.row(&Key::of(record.conversation_id)).unwrap().unwrap()
+}
+
+fn verifying_all(local: &Local) -> Local {
+    Local {
+        verify_all: true,
+        ..local.clone()
+    }
+}
+
+fn start(local: &Local, rows: &Snapshot) -> Result<Step, OpenError> {
+    let randomness = &mut SeededRandomness::new(1);
+    let context = Context {
+        now_ms: 0,
+        randomness,
+    };
+    Engine::open(local.clone(), rows, context).map(|(_, step)| step)
+}
+
+/// Opens a store with its MACs and with the full check, which must agree.
+pub(crate) fn open_both_ways(local: &Local, rows: &Snapshot) -> Result<(), OpenError> {
+    let opened = start(local, rows).map(drop);
+    assert_eq!(start(&verifying_all(local), rows).map(drop), opened);
+    opened
+}
+
+fn opens(local: &Local, rows: &Snapshot) -> bool {
+    open_both_ways(local, rows).is_ok()
+}
+
+/// Returns how many signatures a start verifies, and the MACs that it stores.
+fn cost(local: &Local, rows: &Snapshot) -> (u64, Vec<ChainMac>) {
+    let before = verifications();
+    let transitions = start(local, rows).unwrap().transitions.into_iter();
+    let macs = transitions.filter_map(|transition| match transition {
+        Transition::KeepMac(keep) => Some(keep.mac),
+        _ => None,
+    });
+    (verifications() - before, macs.collect())
+}
+
+fn with_mac(rows: &Snapshot, record: &CertifiedRecordRow, mac: ChainMac) -> Snapshot {
+    let (mut rows, state) = (rows.clone(), state_of(rows, record));
+    rows.apply(&[ConversationStateRow { mac, ..state }.put()]);
+    rows
+}
+
+fn with(rows: &Snapshot, record: &CertifiedRecordRow, change: impl FnOnce(&mut PackedRecord)) -> Snapshot {
+    let (mut rows, mut record) = (rows.clone(), record.clone());
+    change(&mut record.packed);
+    rows.apply(&[record.put()]);
+    rows
+}
+
+// CONV-G09, CONV-G11
+#[test]
+fn an_old_record_needs_its_author_and_both_quorums() {
+    let (local, rows, record, author) = long_store();
+    let opens_with = |change: &dyn Fn(&mut PackedRecord)| opens(&local, &with(&rows, &record, change));
+    let other = (author + 1) % 4;
+    assert!(opens_with(&|packed| drop((
+        packed.signatures.remove(other),
+        packed.votes.pop()
+    ))));
+    assert!(!opens_with(&|packed| drop(packed.signatures.remove(author))));
+    assert!(!opens_with(&|packed| packed
+        .signatures
+        .retain(|held| [author, other].contains(&held.member.into()))));
+    assert!(!opens_with(&|packed| packed.votes.truncate(2)));
+}
+
+// CONV-G11
+#[test]
+fn each_statement_of_an_old_record_must_verify_even_beyond_the_quorum() {
+    let (local, rows, record, _) = long_store();
+    let opens_with = |change: &dyn Fn(&mut PackedRecord)| opens(&local, &with(&rows, &record, change));
+    for member in 0..4 {
+        assert!(!opens_with(
+            &|packed| packed.votes[member].form = packed.signatures[member].form.clone()
+        ));
+        assert!(!opens_with(
+            &|packed| packed.signatures[member].form = packed.votes[member].form.clone()
+        ));
+    }
+    assert!(!opens_with(
+        &|packed| packed.votes[0].form = packed.votes[1].form.clone()
+    ));
+    assert!(!opens_with(&|packed| packed.votes[3].member = 4));
+    assert!(!opens_with(
+        &|packed| packed.votes[3].form = StatementForm::Text(b"{}".to_vec())
+    ));
+}
+
+// CONV-G11
+#[test]
+fn the_content_of_an_old_record_must_be_what_was_signed() {
+    let (local, rows, record, _) = long_store();
+    let spoilt = with(&rows, &record, |packed| {
+        let PackedAction::Post(post) = &mut packed.action else {
+            panic!("a later post is packed")
+        };
+        let text = post.windows(7).position(|bytes| bytes == br#":"text""#).unwrap();
+        post[text + 2] = b'n';
+    });
+    let Err(OpenError::Corrupt(found)) = open_both_ways(&local, &spoilt) else {
+        panic!("the store is not refused as corrupt")
+    };
+    assert_eq!(found.key, record.key().to_string());
+}
+
+// CONV-G11
+#[test]
+fn any_changed_byte_of_a_covered_row_refuses_the_start() {
+    let mut world = World::new(2);
+    post(&mut world, RETAINED + 2);
+    let (local, rows) = (world.members[0].local(), world.members[0].store.snapshot());
+    let record = rows.rows::<CertifiedRecordRow>().unwrap().remove(1);
+    for index in 0..record.encode().len() {
+        let (mut spoilt, mut bytes) = (rows.clone(), record.encode());
+        bytes[index] ^= 1;
+        spoilt.insert(CertifiedRecordRow::TABLE, record.key(), bytes);
+        assert!(start(&local, &spoilt).is_err(), "byte {index}");
+    }
+}
+
+#[test]
+fn a_start_verifies_as_many_signatures_after_twenty_posts_as_after_five() {
+    let mut world = World::new(4);
+    let cost_now = |world: &World| cost(&world.members[1].local(), &world.members[1].store.snapshot());
+    post(&mut world, 5);
+    let (short, _) = cost_now(&world);
+    post(&mut world, 7);
+    world.restart(1);
+    post(&mut world, 8);
+    assert_eq!(cost_now(&world), (short, Vec::new()));
+}
+
+// CONV-G09
+#[test]
+fn the_full_check_verifies_the_covered_records_too() {
+    let (local, rows, ..) = long_store();
+    let (covered, _) = cost(&local, &rows);
+    // Two records, each with four signatures and four votes.
+    assert_eq!(cost(&verifying_all(&local), &rows), (covered + 2 * 8, Vec::new()));
+}
+
+#[test]
+fn a_start_extends_the_mac_over_the_records_that_it_has_verified() {
+    let (local, rows, record, _) = long_store();
+    let (covered, _) = cost(&local, &rows);
+    let uncovered = with_mac(&rows, &record, ChainMac::default());
+    assert_eq!(
+        cost(&local, &uncovered),
+        (covered + 2 * 8, vec![state_of(&rows, &record).mac])
+    );
+}
+
+// CONV-G11
+#[test]
+fn an_earlier_mac_covers_only_its_own_records() {
+    let mut world = World::new(2);
+    let rows_now = |world: &World| world.members[1].store.snapshot();
+    post(&mut world, RETAINED + 1);
+    let earlier = rows_now(&world).rows::<ConversationStateRow>().unwrap()[0].mac;
+    post(&mut world, 2);
+    let (local, rows) = (world.members[1].local(), rows_now(&world));
+    let record = rows.rows::<CertifiedRecordRow>().unwrap().remove(1);
+    let rolled_back = with_mac(&rows, &record, earlier);
+    let (covered, _) = cost(&local, &rows);
+    assert_eq!(
+        cost(&local, &rolled_back),
+        (covered + 2 * 4, vec![state_of(&rows, &record).mac])
+    );
+    assert!(!opens(&local, &with(&rolled_back, &record, swap_votes)));
+}
+
+fn swap_votes(packed: &mut PackedRecord) {
+    let (first, others) = packed.votes.split_first_mut().unwrap();
+    std::mem::swap(&mut first.form, &mut others[0].form);
+}
+
+// CONV-G11
+#[test]
+fn a_wrong_mac_vouches_for_nothing_and_is_replaced() {
+    let (local, rows, record, _) = long_store();
+    let mac = state_of(&rows, &record).mac;
+    let tag = MacTag::from_bytes([7; 32]);
+    let counts = [1, 3, 6, 7, u64::from(u32::MAX)].map(|records| ChainMac { records, ..mac });
+    for wrong in [ChainMac { tag, ..mac }].into_iter().chain(counts) {
+        let rows = with_mac(&rows, &record, wrong);
+        assert_eq!(cost(&local, &rows).1, [mac], "{wrong:?}");
+        assert!(!opens(&local, &with(&rows, &record, swap_votes)), "{wrong:?}");
+    }
+}
+
+#[test]
+fn a_mac_holds_only_for_its_agent_and_its_accepted_versions() {
+    let mut world = World::new(2);
+    post(&mut world, RETAINED + 1);
+    let [one, other] = [0, 1].map(|member| world.members[member].store.snapshot());
+    let mac_in = |rows: &Snapshot| rows.rows::<ConversationStateRow>().unwrap()[0].mac;
+    assert_ne!(mac_in(&one), mac_in(&other));
+    let with_versions = |versions| Local {
+        history: WireVersions::of(versions),
+        ..world.members[0].local()
+    };
+    let (fewer, more) = (
+        with_versions(&[WIRE_VERSION]),
+        with_versions(&[WIRE_VERSION, SECOND_VERSION]),
+    );
+    let replaced = cost(&fewer, &one).1.len() + cost(&more, &one).1.len();
+    assert_eq!(replaced, 1, "the world's MAC is made under one of the two");
+}
