@@ -1,143 +1,151 @@
-// Writes long certified histories straight into a store. Sending ten thousand posts would take a quarter of an hour.
+// Writes long certified histories straight into a store. Sending ten thousand posts would take a quarter of an hour. So two posts of
+// each conversation are really sent, and the others are copies of the second, with new ids and real signatures. Start at `writeLongHistory`.
 
+/** @import { KeyObject } from "node:crypto" */
 /** @import { Page } from "playwright-core" */
+import { createHash, createPrivateKey, randomBytes, sign } from "node:crypto";
 
 /** @typedef {{ payload: string, signatures: { protected: string }[] }} SignedMessage */
+/** @typedef {{ conversation_id: string, head_record_hash: string, head_ordinal: number }} State The row has more fields, which stay. */
 
 /** The text of every post: 100 bytes. */
 export const POST_TEXT = "A post of ordinary length, as people write them. ".repeat(3).slice(0, 100);
 
-/** The posts of each conversation that are really sent. The first has another form, so the second is the one to copy. */
+/** The first post has another form, so it cannot be copied. */
 const POSTS_SENT = 2;
+const POSTS_A_TRANSACTION = 500;
+
+// `store/rows/certified.rs` has the layout of a row.
+const TOKEN_AT = 65;
+const POST_ID_AT = 111;
+const SIGNATURES_FROM_END = [260, 195, 129, 64];
+
+const PKCS8_PREFIX = Buffer.from("302e020100300506032b657004220420", "hex");
+
+/** @param {Buffer} bytes */
+const encode = (bytes) => bytes.toString("base64url");
+/** @param {string} text */
+const decode = (text) => Buffer.from(text, "base64url");
+/** @param {unknown} value */
+const json = (value) => Buffer.from(JSON.stringify(value));
+/** @param {string} id */
+const bytesOf = (id) => decode(id.slice(4));
+/** @param {string} artifact @param {...Buffer} parts */
+const digest = (artifact, ...parts) =>
+  createHash("sha256").update(`org.social-harness/client/v2/${artifact}\0`).update(Buffer.concat(parts)).digest();
+/** @param {string} prefix @param {string} artifact @param {unknown} value */
+const hash = (prefix, artifact, value) => prefix + encode(digest(artifact, json(value)));
 
 /**
- * Runs in a page. Appends `posts` posts to conversations of the store `reader`, as copies of their last posts with new ids and real
- * signatures.
- *
- * All stores must be closed. `last` is the exported line of a conversation's last post, and `writer` is the store of its author. That
- * store is not changed, so its agent must not be opened again.
- * @param {{ reader: string, posts: number, conversations: { writer: string, last: string }[] }} options
+ * Returns a function that signs a member's statement again, with other `fields`.
+ * @param {SignedMessage} message @param {Map<string, KeyObject>} keys
  */
-async function lengthenHistories({ reader, posts, conversations }) {
-  const POSTS_A_TRANSACTION = 200;
-  const TOKEN_AT = 65;
-  const POST_ID_AT = 111;
-  const SIGNATURES_FROM_END = [260, 195, 129, 64];
+function signerOf({ payload, signatures: [header] }, keys) {
+  const claims = JSON.parse(decode(payload).toString());
+  const statement = JSON.parse(decode(claims.body).toString());
+  const key = /** @type {KeyObject} */ (keys.get(claims.senderAgentId));
+  return (/** @type {object} */ fields) => {
+    const body = json({ ...statement, ...fields });
+    const messageId = `msg_${encode(digest("evidence-message-id", bytesOf(claims.senderAgentId), body).subarray(0, 16))}`;
+    return sign(
+      null,
+      Buffer.from(`${header.protected}.${encode(json({ ...claims, body: encode(body), messageId }))}`),
+      key,
+    );
+  };
+}
+
+/**
+ * Returns a function that makes a conversation's next row, and moves the head of `state` to it. `last` is the exported line of
+ * `lastRow`. Spreading keeps the order of members, so the JSON stays canonical.
+ * @param {{ last: string, lastRow: string, state: State }} conversation @param {Map<string, KeyObject>} keys
+ */
+function rowMakerOf({ last, lastRow, state }, keys) {
+  const { actionCertifiedRecord, durabilityCertificate } = JSON.parse(last);
+  const { recordCore, actionCertificate } = actionCertifiedRecord;
+  /** @param {SignedMessage[]} messages */
+  const signersOf = (messages) => messages.map((message) => signerOf(message, keys));
+  const signers = signersOf(actionCertificate.signatures);
+  const voters = signersOf(durabilityCertificate.votes);
+  return (/** @type {number} */ deliverySequence) => {
+    const postId = randomBytes(32);
+    const previousRecordHash = state.head_record_hash;
+    const postIntent = { ...recordCore.action.postIntent, postId: `pst_${encode(postId)}` };
+    const postIntentHash = hash("pit_", "post-intent", postIntent);
+    const action = { ...recordCore.action, postIntent, postIntentHash, previousRecordHash };
+    const actionHash = hash("ach_", "action", action);
+    const recordHash = hash("rch_", "record", { ...recordCore, action, actionHash });
+    Object.assign(state, { head_record_hash: recordHash, head_ordinal: state.head_ordinal + 1 });
+    const row = Buffer.from(lastRow, "base64");
+    row.set(bytesOf(recordHash));
+    row.set(randomBytes(32), TOKEN_AT);
+    row.writeBigUInt64BE(BigInt(deliverySequence), TOKEN_AT + 32);
+    row.set(Buffer.concat([postId, bytesOf(previousRecordHash)]), POST_ID_AT);
+    const signatures = [...signers.map((one) => one({ actionHash })), ...voters.map((one) => one({ recordHash }))];
+    for (const [index, signature] of signatures.entries()) row.set(signature, row.length - SIGNATURES_FROM_END[index]);
+    return row.toString("base64");
+  };
+}
+
+/**
+ * Runs in a page. Reads the agents' keys, and the end of the conversations `ids` in the store `reader`.
+ * @param {{ reader: string, writers: string[], ids: string[] }} options
+ */
+async function readStores({ reader, writers, ids }) {
   const { hostOf } = await import("/client/endpoint/host/select.js");
-  /** @param {string} text */
-  const utf8 = (text) => new TextEncoder().encode(text);
-  /** @param {Uint8Array} bytes */
-  const parse = (bytes) => JSON.parse(new TextDecoder().decode(bytes));
-  /** @param {Uint8Array} bytes */
-  const encode = (bytes) => bytes.toBase64({ alphabet: "base64url", omitPadding: true });
-  /** @param {string} text */
-  const decode = (text) => Uint8Array.fromBase64(text, { alphabet: "base64url" });
-  /** @param {unknown} value */
-  const json = (value) => utf8(JSON.stringify(value));
-  const random = () => crypto.getRandomValues(new Uint8Array(32));
-  /** @param {string} id */
-  const bytesOf = (id) => decode(id.slice(4));
-  /** @param {string} artifact @param {...Uint8Array} parts */
-  async function digest(artifact, ...parts) {
-    const all = [utf8(`org.social-harness/client/v2/${artifact}\0`), ...parts];
-    const joined = new Uint8Array(all.reduce((sum, { length }) => sum + length, 0));
-    let at = 0;
-    for (const part of all) {
-      joined.set(part, at);
-      at += part.length;
-    }
-    return new Uint8Array(await crypto.subtle.digest("SHA-256", joined));
-  }
-  /** @param {string} prefix @param {string} artifact @param {unknown} value */
-  const hash = async (prefix, artifact, value) => prefix + encode(await digest(artifact, json(value)));
   /** @template T @param {IDBRequest<T>} request @returns {Promise<T>} */
   const done = (request) =>
     new Promise((resolve, reject) => {
       request.onsuccess = () => resolve(request.result);
       request.onerror = () => reject(request.error);
     });
-  /** @param {IDBDatabase} database @param {string} table @param {IDBValidKey | IDBKeyRange} key */
-  const read = async (database, table, key) =>
-    parse(await done(database.transaction(table).objectStore(table).get(key)));
+  /** @param {IDBDatabase} database @param {string} table @param {IDBValidKey} key */
+  const read = (database, table, key) => done(database.transaction(table).objectStore(table).get(key));
+  /** @param {Parameters<typeof read>} place */
+  const readJson = async (...place) => JSON.parse(new TextDecoder().decode(await read(...place)));
 
-  const names = [reader, ...conversations.map(({ writer }) => writer)];
-  const databases = await Promise.all(names.map((name) => done(indexedDB.open(name))));
-  const keys = new Map();
+  const databases = await Promise.all([reader, ...writers].map((name) => done(indexedDB.open(name))));
+  const agents = [];
   for (const database of databases) {
-    const seed = await hostOf(database.name)
-      .vault(database.name)
-      .unwrap((await read(database, "local", ["agent"])).seed);
-    const pkcs8 = Uint8Array.of(...Uint8Array.fromHex("302e020100300506032b657004220420"), ...decode(String(seed)));
-    keys.set(
-      (await read(database, "identity_binding", [1])).agent_id,
-      await crypto.subtle.importKey("pkcs8", pkcs8, "Ed25519", false, ["sign"]),
-    );
+    const { seed } = await readJson(database, "local", ["agent"]);
+    const { agent_id: id } = await readJson(database, "identity_binding", [1]);
+    agents.push({ id, seed: String(await hostOf(database.name).vault(database.name).unwrap(seed)) });
   }
-
   const [store] = databases;
-  const deliveries = await read(store, "sequences", ["delivery"]);
-
-  /** Signs a member's statement again, about `subject`. @param {SignedMessage} message @param {string} subject */
-  async function signAgain({ payload, signatures: [header] }, subject) {
-    const claims = parse(decode(payload));
-    const field = subject.startsWith("ach_") ? "actionHash" : "recordHash";
-    const body = json({ ...parse(decode(claims.body)), [field]: subject });
-    const messageId = `msg_${encode((await digest("evidence-message-id", bytesOf(claims.senderAgentId), body)).slice(0, 16))}`;
-    const signed = utf8(`${header.protected}.${encode(json({ ...claims, body: encode(body), messageId }))}`);
-    return new Uint8Array(await crypto.subtle.sign("Ed25519", keys.get(claims.senderAgentId), signed));
+  const ends = [];
+  for (const id of ids) {
+    const state = await readJson(store, "conversation_state", [id]);
+    ends.push({ state, lastRow: (await read(store, "certified_records", [id, state.head_ordinal])).toBase64() });
   }
-
-  /** The last post is the template. Spreading keeps the order of members, so the JSON stays canonical. @param {string} last */
-  async function lengthen(last) {
-    const { actionCertifiedRecord: template, durabilityCertificate } = JSON.parse(last);
-    const id = template.recordCore.action.conversationId;
-    const state = await read(store, "conversation_state", [id]);
-    const lastRow = await done(
-      store.transaction("certified_records").objectStore("certified_records").get([id, state.head_ordinal]),
-    );
-
-    /** Returns the next row: the last one with new ids and signatures. `store/rows/certified.rs` has its layout. */
-    async function nextRow() {
-      const postId = random();
-      const previousRecordHash = state.head_record_hash;
-      const postIntent = { ...template.recordCore.action.postIntent, postId: `pst_${encode(postId)}` };
-      const postIntentHash = await hash("pit_", "post-intent", postIntent);
-      const action = { ...template.recordCore.action, postIntent, postIntentHash, previousRecordHash };
-      const actionHash = await hash("ach_", "action", action);
-      const recordHash = await hash("rch_", "record", { ...template.recordCore, action, actionHash });
-      Object.assign(state, { head_record_hash: recordHash, head_ordinal: state.head_ordinal + 1 });
-      const row = lastRow.slice();
-      row.set(bytesOf(recordHash));
-      row.set(random(), TOKEN_AT);
-      new DataView(row.buffer).setBigUint64(TOKEN_AT + 32, BigInt(deliveries.next++));
-      row.set([...postId, ...bytesOf(previousRecordHash)], POST_ID_AT);
-      const signatures = await Promise.all([
-        ...template.actionCertificate.signatures.map((/** @type {SignedMessage} */ one) => signAgain(one, actionHash)),
-        ...durabilityCertificate.votes.map((/** @type {SignedMessage} */ one) => signAgain(one, recordHash)),
-      ]);
-      for (const [index, signature] of signatures.entries())
-        row.set(signature, row.length - SIGNATURES_FROM_END[index]);
-      return row;
-    }
-
-    for (let left = posts; left > 0; left -= POSTS_A_TRANSACTION) {
-      const rows = new Map();
-      while (rows.size < Math.min(left, POSTS_A_TRANSACTION)) rows.set(state.head_ordinal + 1, await nextRow());
-      const transaction = store.transaction(store.objectStoreNames, "readwrite");
-      for (const [ordinal, row] of rows) transaction.objectStore("certified_records").put(row, [id, ordinal]);
-      transaction.objectStore("conversation_state").put(json(state), [id]);
-      transaction.objectStore("sequences").put(json(deliveries), ["delivery"]);
-      await new Promise((resolve, reject) => {
-        transaction.oncomplete = resolve;
-        transaction.onabort = () => reject(transaction.error);
-      });
-    }
-  }
-
-  // Side by side, because each digest and signature waits for another thread.
-  await Promise.all(conversations.map(({ last }) => lengthen(last)));
+  const deliveries = await readJson(store, "sequences", ["delivery"]);
   for (const database of databases) database.close();
+  return { agents, ends, deliveries };
 }
+
+/**
+ * Runs in a page. Appends `rows` to a conversation of the store `reader`. The last of them is the head of `state`.
+ * @param {{ reader: string, rows: string[], state: State, deliveries: object }} options
+ */
+const appendRows = ({ reader, rows, state, deliveries }) =>
+  new Promise((resolve, reject) => {
+    /** @param {object} value */
+    const bytes = (value) => new TextEncoder().encode(JSON.stringify(value));
+    const opening = indexedDB.open(reader);
+    opening.onerror = () => reject(opening.error);
+    opening.onsuccess = () => {
+      const transaction = opening.result.transaction(opening.result.objectStoreNames, "readwrite");
+      const first = state.head_ordinal + 1 - rows.length;
+      for (const [index, row] of rows.entries())
+        transaction
+          .objectStore("certified_records")
+          .put(Uint8Array.fromBase64(row), [state.conversation_id, first + index]);
+      transaction.objectStore("conversation_state").put(bytes(state), [state.conversation_id]);
+      transaction.objectStore("sequences").put(bytes(deliveries), ["delivery"]);
+      transaction.oncomplete = () => resolve(undefined);
+      transaction.onabort = () => reject(transaction.error);
+      opening.result.close();
+    };
+  });
 
 /**
  * Runs in a page. New agents send the first posts of each conversation, and the reader reads them. Returns the exported line of each
@@ -160,26 +168,27 @@ async function beginConversations({ url, reader, writers, texts }) {
     return author;
   }
 
-  const conversations = [];
+  const lastLines = [];
   for (let from = 0; from < writers.length; from += WRITERS_AT_ONCE) {
     const batch = writers.slice(from, from + WRITERS_AT_ONCE);
     const authors = await Promise.all(batch.map(write));
     for (let left = batch.length * texts.length; left > 0; left -= 1)
       await (await messages.next()).value?.acknowledge();
-    for (const [index, author] of authors.entries()) {
+    for (const author of authors) {
       await author.close();
       const lines = (await (await endpoint.export(author.address, { ending: false })).text()).split("\n");
       const last = String(lines.findLast((line) => line.startsWith('{"actionCertifiedRecord"')));
-      conversations.push({ writer: batch[index], last });
+      lastLines.push(last);
     }
   }
   await endpoint.close();
-  return conversations;
+  return lastLines;
 }
 
 /**
  * Gives a new agent a store of its name, with `conversations` conversations of two. Each has `posts` acknowledged posts of the other
- * member, at least two. Returns their addresses. The origin of `page` must serve the client under `/client/`.
+ * member, at least two. Returns their addresses. The writers' stores lack the copies, so those agents must not be opened again.
+ * The origin of `page` must serve the client under `/client/`.
  * @param {Page} page @param {string} reader @param {number} posts
  */
 export async function writeLongHistory(
@@ -189,12 +198,21 @@ export async function writeLongHistory(
   { conversations = 1, url = new URL(page.url()).origin } = {},
 ) {
   const writers = Array.from({ length: conversations }, (_, index) => `${reader}-writer-${index}`);
-  const begun = await page.evaluate(beginConversations, {
-    url,
-    reader,
-    writers,
-    texts: Array(POSTS_SENT).fill(POST_TEXT),
-  });
-  await page.evaluate(lengthenHistories, { reader, posts: posts - POSTS_SENT, conversations: begun });
+  const texts = Array(POSTS_SENT).fill(POST_TEXT);
+  const lastLines = await page.evaluate(beginConversations, { url, reader, writers, texts });
+  const ids = lastLines.map((line) => JSON.parse(line).actionCertifiedRecord.recordCore.action.conversationId);
+  const { agents, ends, deliveries } = await page.evaluate(readStores, { reader, writers, ids });
+  /** @param {string} seed */
+  const keyOf = (seed) =>
+    createPrivateKey({ key: Buffer.concat([PKCS8_PREFIX, decode(seed)]), format: "der", type: "pkcs8" });
+  const keys = new Map(agents.map(({ id, seed }) => [id, keyOf(seed)]));
+  for (const [index, { state, lastRow }] of ends.entries()) {
+    // Node signs several times as fast as a page, where each digest and signature waits for another thread.
+    const nextRow = rowMakerOf({ last: lastLines[index], lastRow, state }, keys);
+    for (let left = posts - POSTS_SENT; left > 0; left -= POSTS_A_TRANSACTION) {
+      const rows = Array.from({ length: Math.min(left, POSTS_A_TRANSACTION) }, () => nextRow(deliveries.next++));
+      await page.evaluate(appendRows, { reader, rows, state, deliveries });
+    }
+  }
   return writers.map((writer) => `agent:${writer}`);
 }
