@@ -6,7 +6,7 @@ import { median } from "../support/load.mjs";
 import { Peers, textOf } from "./peers.mjs";
 
 const MISSED = Number(process.env.CONCLAVE_BENCH_POSTS ?? (isQuick ? 30 : 300));
-const TURNS = isQuick ? 1 : 3;
+const TURNS = isQuick ? 1 : 2;
 
 async function missedAmong(size, browser, machine) {
   const name = `returner-of-${size}`;

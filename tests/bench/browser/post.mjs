@@ -5,7 +5,7 @@ import { isQuick, reportTurns } from "../support/figures.mjs";
 import { Peers, textOf } from "./peers.mjs";
 import { CONVERSATIONS } from "./start.mjs";
 
-const TURNS = isQuick ? 2 : 5;
+const TURNS = isQuick ? 1 : 3;
 const POSTS = isQuick ? 10 : 20;
 /** These fill the view's first page. Also, WebAssembly starts unoptimised. */
 const WARM_UP_POSTS = isQuick ? 10 : 60;

@@ -68,6 +68,7 @@ export async function start(browser) {
     await Reader.create(browser, FEW_POSTS, CONVERSATIONS),
   ];
   const reader = await Reader.create(browser, POSTS, CONVERSATIONS);
+  const verified = await reader.start({ options: { verifyAll: true } });
   const turns = [];
   while (turns.length < TURNS) {
     const isLast = turns.length === TURNS - 1;
@@ -84,6 +85,7 @@ export async function start(browser) {
       reportTurns(`${what}: ${reader}, over ${baseline}`, pairs, unit, goal);
     }
   }
+  reportValue(`until list and conversation show with \`verifyAll\`: ${reader}`, Math.round(verified.ms), "ms");
 }
 
 export async function large(browser) {
@@ -93,5 +95,5 @@ export async function large(browser) {
   const middle = (field) => Math.round(median(starts.map((one) => one[field])));
   reportValue(`until list and conversation show: ${reader}`, middle("ms"), "ms");
   reportValue(`until the start has ended and a post can leave: ${reader}`, middle("cpuMs"), "ms of CPU");
-  reportValue(`peak memory of the page's process in that start`, middle("peakMib"), "MiB");
+  reportValue(`peak memory of the page's process in a start with ${reader}`, middle("peakMib"), "MiB");
 }
