@@ -52,7 +52,7 @@ try {
   deployment = await Deployment.start({ shards: 1, variables: RAISED_LIMITS, direct: true });
   const bare = (name, method, body) => {
     const fresh = new requests.Fresh(baseline.request(name, method, body));
-    return { port: baseline.port, pid: baseline.pid, next: () => fresh.take(), expect: requests.expectStatusOk };
+    return { port: baseline.port, next: () => fresh.take(), expect: requests.expectStatusOk };
   };
   const on = (next) => ({ ...addressOf(deployment), next, expect: requests.expectSuccess });
   // The busiest row comes first, because it warms up the code fastest.

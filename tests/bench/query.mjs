@@ -48,7 +48,6 @@ try {
   const sides = (request, rows, inFlight) => ({
     baseline: {
       port: baseline.port,
-      pid: baseline.pid,
       inFlight,
       next: constant(baseline.request("page", `rows/${rows}`)),
       expect: requests.expectStatusOk,

@@ -6,7 +6,6 @@ import * as envelopes from "../support/envelopes.mjs";
 import { chooseSeed, seededRandom } from "../support/random.mjs";
 import { frame, request } from "../support/raw.mjs";
 import { encode } from "../support/wire.mjs";
-import { cpuMs } from "./support/cpu.mjs";
 import { TURNS, TURN_MS, WARM_UP_MS, repeatNearGoal, report, reportValue } from "./support/figures.mjs";
 import { startBaseline } from "./support/baseline.mjs";
 import { Connection } from "./support/http.mjs";
@@ -72,7 +71,6 @@ class Scene {
 
   async run(milliseconds) {
     const begin = performance.now();
-    const cpuBegin = cpuMs(this.pid);
     const latencies = [];
     do latencies.push(...(await this.round()));
     while (performance.now() - begin < milliseconds);
@@ -82,7 +80,6 @@ class Scene {
       perSecond: latencies.length / seconds,
       p50: median(latencies),
       p99: latencies[Math.floor(latencies.length * 0.99)],
-      cpuMs: (cpuMs(this.pid) - cpuBegin) / latencies.length,
     };
   }
 
@@ -97,7 +94,6 @@ async function baselineScene(baseline, name, count) {
   for (let at = 0; at < count; at += 1) listeners.push(await Listener.open(baseline.port, `/${name}/listen`));
   const fresh = new requests.Fresh(baseline.request(name, "broadcast", Buffer.from(text)));
   return new Scene({
-    pid: baseline.pid,
     listeners,
     preamble: 0,
     publisher: await Connection.open(baseline.port),
@@ -148,7 +144,6 @@ async function compare(what, scenes, figures) {
       baseline: median(turns.map(([run]) => run[of])),
       conclave: median(turns.map(([, run]) => run[of])),
       ratio: median(turns.map(([baselineRun, run]) => run[of] / baselineRun[of])),
-      cpuRatio: median(turns.map(([baselineRun, run]) => run.cpuMs / baselineRun.cpuMs)),
     });
   }
 }

@@ -294,7 +294,8 @@ pub(crate) enum Family {
     cargo xtask bench                        every family, written to docs/benchmarks.md\n  \
     cargo xtask bench publish query          only these two\n  \
     cargo xtask bench publish --quick        a shorter run, printed only\n\n\
-    Each result is a ratio to a baseline; the two are measured alternately. Fails when every run misses a goal.")]
+    Each result is a ratio to a baseline; the two are measured alternately.\n\
+    Fails when every run breaks a guard, or misses a goal that has no guard.")]
 pub(crate) struct BenchArguments {
     /// The families to measure. The default is all of them.
     #[arg(value_enum)]

@@ -1,6 +1,9 @@
 // Compares Conclave with a baseline; start at `compare`. The two run in short alternating turns, so other
 // load on the machine affects both. The medians go to standard output for `cargo xtask bench`, one JSON object per
 // line.
+//
+// A result may have two limits. Its *goal* is what we want, and stays while it is missed. Its *guard* is a little worse than what we once
+// measured, and catches a slowdown. Both apply to the ratio, or to the value if there is no baseline.
 
 import { Side, median } from "./load.mjs";
 import { profile } from "./profile.mjs";
@@ -27,42 +30,52 @@ export const MEASURES = {
   latency: { of: (run) => run.latencyMs, unit: "ms, p50", digits: 2, isMoreBetter: false },
 };
 
-/** A result that misses its goal, or meets it by less than this share, is measured `RUNS_NEAR_GOAL` times. */
+/** A result that misses its goal or its guard, or meets it by less than this share, is measured `RUNS_NEAR_GOAL` times. */
 const MARGIN = 0.15;
 const RUNS_NEAR_GOAL = 3;
 
 /** Takes each result. `repeatNearGoal` replaces it while it collects a run. */
 let take = (result) => print([result]);
 
-/** Whether a result meets its goal with `margin` to spare. The goal is for the ratio, or for the value if there is no baseline. */
-function meets({ conclave, ratio = conclave, goal, isMoreBetter }, margin = 0) {
-  return goal === null || (isMoreBetter ? ratio >= goal * (1 + margin) : ratio <= goal * (1 - margin));
+/** Whether a result meets `limit` with `margin` to spare. Every result meets a limit of `null`. */
+function meets({ conclave, ratio = conclave, isMoreBetter }, limit, margin = 0) {
+  return limit === null || (isMoreBetter ? ratio >= limit * (1 + margin) : ratio <= limit * (1 - margin));
+}
+
+const isFarFromLimits = (result) => [result.goal, result.guard].every((limit) => meets(result, limit, MARGIN));
+
+/** Returns `limit` in words, and how the runs of one result compare with it. */
+function judge(runs, limit) {
+  if (limit === null) return null;
+  const met = runs.filter((run) => meets(run, limit)).length;
+  return {
+    text: `${runs[0].isMoreBetter ? "at least" : "at most"} ${limit}`,
+    verdict: met === runs.length ? "met" : met === 0 ? "missed" : "straddled",
+  };
 }
 
 /** Prints one row from the runs of one result. Where they differ, it shows their range. */
 function print(runs) {
-  const [{ what, unit, digits, goal, isMoreBetter }] = runs;
+  const [{ what, unit, digits, goal, guard }] = runs;
   const range = (field, places) => {
     const values = runs.map((run) => run[field]).filter(Number.isFinite);
     const text = (value) => (places === undefined ? String(Number(value.toFixed(2))) : value.toFixed(places));
     return values.length === 0 ? "" : [...new Set([Math.min(...values), Math.max(...values)].map(text))].join("–");
   };
-  const met = runs.filter((run) => meets(run)).length;
   const figure = {
     what,
     unit,
     baseline: range("baseline", digits),
     conclave: range("conclave", digits),
     ratio: range("ratio", 2),
-    cpu_ratio: range("cpuRatio", 1),
-    goal: goal === null ? null : `${isMoreBetter ? "at least" : "at most"} ${goal}`,
-    verdict: goal === null ? null : met === runs.length ? "met" : met === 0 ? "missed" : "straddled",
+    goal: judge(runs, goal),
+    guard: judge(runs, guard),
   };
   console.log(JSON.stringify(figure));
 }
 
 /**
- * Runs `measure`, which reports some results. If one of them is close to its goal or misses it, runs `measure` twice more,
+ * Runs `measure`, which reports some results. If one of them is close to a limit or misses it, runs `measure` twice more,
  * and prints the range of each result. `measure` gets the number of its run, from 0.
  */
 export async function repeatNearGoal(measure) {
@@ -74,39 +87,36 @@ export async function repeatNearGoal(measure) {
       take = (result) => run.push(result);
       await measure(runs.length);
       runs.push(run);
-    } while (!isQuick && runs.length < RUNS_NEAR_GOAL && !runs[0].every((result) => meets(result, MARGIN)));
+    } while (!isQuick && runs.length < RUNS_NEAR_GOAL && !runs[0].every(isFarFromLimits));
   } finally {
     take = outer;
   }
   for (const rows of Map.groupBy(runs.flat(), ({ what, unit }) => `${what} ${unit}`).values()) print(rows);
 }
 
-/**
- * Reports one result: `{ what, baseline, conclave, ratio, cpuRatio, goal, isMoreBetter, unit, digits }`. `goal` is the target
- * ratio, or `null` if there is none. `cpuRatio` is Conclave's CPU time per request divided by the baseline's.
- */
-export function report(result) {
-  take(result);
+/** Reports one result: `{ what, baseline, conclave, ratio, goal, guard, isMoreBetter, unit, digits }`. */
+export function report({ goal = null, guard = null, ...result }) {
+  take({ ...result, goal, guard });
 }
 
-/** Prints the medians of `turns`, which are pairs of a baseline and a cost. `most` is the goal for their ratio. */
-export function reportTurns(what, turns, unit, most) {
+/** Prints the medians of `turns`, which are pairs of a baseline and a cost. `goal` and `guard` are upper limits for their ratio. */
+export function reportTurns(what, turns, unit, goal, guard) {
   const [baseline, conclave] = [0, 1].map((side) => median(turns.map((turn) => turn[side])));
   const ratio = median(turns.map(([theirs, ours]) => ours / theirs));
-  report({ what, baseline, conclave, ratio, goal: most, isMoreBetter: false, unit, digits: 2 });
+  report({ what, baseline, conclave, ratio, goal, guard, isMoreBetter: false, unit, digits: 2 });
 }
 
-/** Prints a result that has no baseline. `most` is its goal, if it has one. */
-export function reportValue(what, value, unit, most = null) {
-  report({ what, unit, conclave: value, goal: most });
+/** Prints a result that has no baseline. `goal` and `guard` are upper limits. */
+export function reportValue(what, value, unit, goal, guard) {
+  report({ what, unit, conclave: value, goal, guard });
 }
 
-/** Runs `baseline` and `conclave` (both options for `Side.open`) alternately and reports the medians. */
+/** Runs `baseline` and `conclave` (both options for `Side.open`) alternately and reports the medians. `conclave.pid` is the process to profile. */
 export function compare(what, options) {
   return repeatNearGoal(() => compareOnce(what, options));
 }
 
-async function compareOnce(what, { measure, goal, baseline, conclave }) {
+async function compareOnce(what, { measure, goal, guard, baseline, conclave }) {
   const sides = [await Side.open(baseline), await Side.open(conclave)];
   const turns = [];
   try {
@@ -123,10 +133,10 @@ async function compareOnce(what, { measure, goal, baseline, conclave }) {
     what,
     ...shown,
     goal,
+    guard,
     baseline: median(turns.map(([run]) => of(run))),
     conclave: median(turns.map(([, run]) => of(run))),
     // Compare adjacent turns, because outside load that lasts longer than a turn affects both.
     ratio: median(turns.map(([baselineRun, run]) => of(run) / of(baselineRun))),
-    cpuRatio: median(turns.map(([baselineRun, run]) => run.cpuMs / baselineRun.cpuMs)),
   });
 }

@@ -1,6 +1,5 @@
 // Generates load for a fixed time. Each connection sends its next request as soon as it gets a response.
 
-import { cpuMs } from "./cpu.mjs";
 import { Connection } from "./http.mjs";
 
 /** Variables under which every limit is counted and none is reached. */
@@ -15,30 +14,24 @@ export function median(values) {
 
 /** One side of a comparison: connections to a port, and what to send on them. */
 export class Side {
-  #pid;
   #connections;
   #next;
   #expect;
 
   /**
-   * Opens `inFlight` connections to `port`. `next` returns the bytes of each request, `expect` throws on a wrong
-   * response, and `pid` is the server process.
+   * Opens `inFlight` connections to `port`. `next` returns the bytes of each request, and `expect` throws on a wrong
+   * response.
    */
-  static async open({ port, pid, inFlight, next, expect }) {
+  static async open({ port, inFlight, next, expect }) {
     const side = new Side();
-    side.#pid = pid;
     side.#connections = await Promise.all(Array.from({ length: inFlight }, () => Connection.open(port)));
     side.#next = next;
     side.#expect = expect;
     return side;
   }
 
-  /**
-   * Sends requests for `milliseconds`. Returns responses per second, body bytes per second, median latency in ms, and
-   * server CPU time per response in ms.
-   */
+  /** Sends requests for `milliseconds`. Returns responses per second, body bytes per second, and the median latency in ms. */
   async run(milliseconds) {
-    const cpuBegin = cpuMs(this.#pid);
     const begin = performance.now();
     const end = begin + milliseconds;
     const latencies = [];
@@ -59,7 +52,6 @@ export class Side {
       perSecond: latencies.length / seconds,
       bytesPerSecond: bytes / seconds,
       latencyMs: median(latencies),
-      cpuMs: (cpuMs(this.#pid) - cpuBegin) / latencies.length,
     };
   }
 

@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::Deserialize;
 
-/// How the runs of a measurement compare with its goal.
+/// How the runs of a measurement compare with a limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum Verdict {
@@ -14,6 +14,15 @@ pub(super) enum Verdict {
     Straddled,
     /// Every run missed it.
     Missed,
+}
+
+/// A goal or a guard. It applies to the ratio, or to the value if there is no baseline.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+pub(super) struct Limit {
+    /// The limit in words, such as "at most 1.5".
+    pub(super) text: String,
+    /// Whether the runs met it.
+    pub(super) verdict: Verdict,
 }
 
 /// One benchmark result. Numbers stay as text, because the benchmark chooses their precision, and may give a range.
@@ -29,12 +38,10 @@ pub(super) struct Figure {
     pub(super) conclave: String,
     /// `conclave` divided by `baseline`.
     pub(super) ratio: String,
-    /// Conclave's CPU time per request divided by the baseline's, or empty if it was not measured.
-    pub(super) cpu_ratio: String,
-    /// The target ratio in words, such as "at most 1.5", if there is one.
-    pub(super) goal: Option<String>,
-    /// Whether the goal is met.
-    pub(super) verdict: Option<Verdict>,
+    /// What we want. It stays while it is missed.
+    pub(super) goal: Option<Limit>,
+    /// A limit near an earlier measurement, which catches a slowdown.
+    pub(super) guard: Option<Limit>,
 }
 
 impl Figure {
@@ -44,9 +51,12 @@ impl Figure {
             .map_err(|error| anyhow::anyhow!("cannot parse {line:?} as a figure: {error}"))
     }
 
-    /// Whether the goal, if there is one, is met in at least one run.
+    /// Whether at least one run met the guard, or the goal if there is no guard.
+    ///
+    /// A guard stands beside a goal that is known to be missed. If that goal failed every run, nobody would notice a slowdown.
     pub(super) fn is_good_enough(&self) -> bool {
-        self.verdict != Some(Verdict::Missed)
+        let limit = self.guard.as_ref().or(self.goal.as_ref());
+        limit.is_none_or(|limit| limit.verdict != Verdict::Missed)
     }
 }
 
@@ -57,31 +67,64 @@ impl fmt::Display for Figure {
             "{}: baseline {}, Conclave {} {}, ratio {}",
             self.what, self.baseline, self.conclave, self.unit, self.ratio
         )?;
-        match (&self.goal, self.verdict) {
-            (Some(goal), Some(Verdict::Met)) => write!(formatter, ", the goal is {goal}"),
-            (Some(goal), _) => write!(formatter, ", and the goal is {goal}"),
-            (None, _) => Ok(()),
+        for (name, limit) in [("goal", &self.goal), ("guard", &self.guard)] {
+            if let Some(limit) = limit {
+                write!(formatter, ", the {name} is {}", limit.text)?;
+            }
         }
+        Ok(())
     }
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
+pub(super) mod tests {
+    use super::{
+        Verdict::{Met, Missed, Straddled},
+        *,
+    };
 
-    const LINE: &str = r#"{"what":"w","unit":"u","baseline":"1","conclave":"2","ratio":"2.00","cpu_ratio":"","goal":"at least 3","verdict":"missed"}"#;
+    const LINE: &str = r#"{"what":"w","unit":"u","baseline":"1","conclave":"2","ratio":"2.00","goal":{"text":"at least 3","verdict":"missed"},"guard":null}"#;
+
+    /// A figure whose goal of 3 and guard of 1 have these verdicts.
+    pub(in crate::bench) fn figure(goal: Option<Verdict>, guard: Option<Verdict>) -> Figure {
+        let limit = |least: u8, verdict| Limit {
+            text: format!("at least {least}"),
+            verdict,
+        };
+        Figure {
+            what: "w".into(),
+            unit: "u".into(),
+            baseline: "1".into(),
+            conclave: "2".into(),
+            ratio: "2.00".into(),
+            goal: goal.map(|verdict| limit(3, verdict)),
+            guard: guard.map(|verdict| limit(1, verdict)),
+        }
+    }
 
     #[test]
-    fn a_line_is_read_and_a_missed_goal_is_seen() -> anyhow::Result<()> {
-        let figure = Figure::read(LINE)?;
-        assert_eq!(figure.ratio, "2.00");
-        assert!(!figure.is_good_enough());
-        assert!(Figure::read(&LINE.replace("missed", "straddled"))?.is_good_enough());
-        let informative = LINE
-            .replace("\"at least 3\"", "null")
-            .replace("\"missed\"", "null");
-        assert!(Figure::read(&informative)?.is_good_enough());
+    fn a_line_is_read_with_its_limits() -> anyhow::Result<()> {
+        assert_eq!(Figure::read(LINE)?, figure(Some(Missed), None));
+        let guarded = LINE.replace("null", r#"{"text":"at least 1","verdict":"straddled"}"#);
+        assert_eq!(Figure::read(&guarded)?, figure(Some(Missed), Some(Straddled)));
         Ok(())
+    }
+
+    #[test]
+    fn without_a_guard_a_figure_fails_if_every_run_misses_its_goal() {
+        assert!(!figure(Some(Missed), None).is_good_enough());
+        for goal in [Some(Met), Some(Straddled), None] {
+            assert!(figure(goal, None).is_good_enough(), "{goal:?}");
+        }
+    }
+
+    #[test]
+    fn with_a_guard_a_figure_fails_if_every_run_breaks_that_guard() {
+        for goal in [Some(Missed), None] {
+            assert!(!figure(goal, Some(Missed)).is_good_enough(), "{goal:?}");
+            assert!(figure(goal, Some(Straddled)).is_good_enough(), "{goal:?}");
+            assert!(figure(goal, Some(Met)).is_good_enough(), "{goal:?}");
+        }
     }
 
     #[test]

@@ -65,8 +65,8 @@ impl Family {
     }
 }
 
-/// Runs the requested families and returns whether no goal was missed. Fails if a build, a benchmark or the page update
-/// fails.
+/// Runs the requested families and returns whether every figure [is good enough](Figure::is_good_enough). Fails if a build,
+/// a benchmark or the page update fails.
 pub(crate) fn run(workspace: &Workspace, arguments: &BenchArguments) -> anyhow::Result<bool> {
     let tools = Tools::ready_for_all_tests(workspace)?;
     let families = match arguments.families.as_slice() {

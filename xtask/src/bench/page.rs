@@ -4,15 +4,16 @@ use std::fmt::Write as _;
 
 use anyhow::Context as _;
 
-use super::figure::{Figure, Verdict};
+use super::figure::{Figure, Limit, Verdict};
 
 /// The figures as a Markdown table.
 pub(super) fn table(figures: &[Figure]) -> String {
     let mut text = String::from(
-        "| what | baseline | Conclave | | ratio | goal | | CPU ratio |\n|---|---|---|---|---|---|---|---|\n",
+        "| what | baseline | Conclave | | ratio | goal | | guard |\n|---|---|---|---|---|---|---|---|\n",
     );
     for figure in figures {
-        let verdict = match figure.verdict {
+        let goal = figure.goal.as_ref();
+        let verdict = match goal.map(|goal| goal.verdict) {
             Some(Verdict::Met) => "met",
             Some(Verdict::Straddled) => "*straddled*",
             Some(Verdict::Missed) => "**missed**",
@@ -26,11 +27,20 @@ pub(super) fn table(figures: &[Figure]) -> String {
             figure.conclave,
             figure.unit,
             figure.ratio,
-            figure.goal.as_deref().unwrap_or_default(),
-            figure.cpu_ratio,
+            goal.map_or("", |goal| &goal.text),
+            figure.guard.as_ref().map(guard_cell).unwrap_or_default(),
         );
     }
     text
+}
+
+/// A guard that holds gets no verdict, so that "met" in a row always means its goal.
+fn guard_cell(Limit { text, verdict }: &Limit) -> String {
+    match verdict {
+        Verdict::Met => text.clone(),
+        Verdict::Straddled => format!("{text}, *straddled*"),
+        Verdict::Missed => format!("{text}, **broken**"),
+    }
 }
 
 /// Replaces a family's section of the page. Fails if its markers are missing.
@@ -47,7 +57,28 @@ pub(super) fn replace(page: &str, family: &str, section: &str) -> anyhow::Result
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use super::{
+        Verdict::{Met, Missed, Straddled},
+        *,
+    };
+    use crate::bench::figure::tests::figure;
+
+    #[test]
+    fn a_row_shows_both_limits_and_a_guard_that_holds_hides_no_missed_goal() {
+        for (goal, guard, cells) in [
+            (Some(Missed), Some(Met), "at least 3 | **missed** | at least 1"),
+            (
+                Some(Missed),
+                Some(Missed),
+                "at least 3 | **missed** | at least 1, **broken**",
+            ),
+            (None, Some(Straddled), " |  | at least 1, *straddled*"),
+            (Some(Met), None, "at least 3 | met | "),
+        ] {
+            let row = format!("| w | 1 | 2 | u | 2.00 | {cells} |");
+            assert_eq!(table(&[figure(goal, guard)]).lines().last(), Some(row.as_str()));
+        }
+    }
 
     #[test]
     fn a_section_is_replaced_and_everything_else_stays() -> anyhow::Result<()> {
