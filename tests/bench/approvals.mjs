@@ -6,7 +6,7 @@ import { Machine } from "../support/machine.mjs";
 import { Relay } from "../support/relay.mjs";
 import { SOON_MS } from "../support/until.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
-import { isQuick, repeatNearGoal, reportTurns, reportValue } from "./support/figures.mjs";
+import { check, isQuick, repeatNearGoal, reportTurns, reportValue } from "./support/figures.mjs";
 
 const TRIP_MS = 500;
 const RUNS = isQuick ? 1 : 3;
@@ -130,7 +130,7 @@ async function reportRush() {
       const turns = [];
       while (turns.length < RUNS) turns.push([await slowestMs(devices.slice(0, 1), 1), await slowestMs(devices, RUSH)]);
       reportTurns(
-        `over HTTP, the slowest of ${RUSH} from ${CALLERS} callers, over one, on the slow link`,
+        `the slowest of ${RUSH} approvals from ${CALLERS} HTTP callers, over a single approval`,
         turns,
         "ms",
         3,
@@ -152,10 +152,14 @@ try {
     const reportRatio = (what, goal, pairOf) => reportTurns(what, runs.map(pairOf), "ms", goal);
     reportRatio("from the click to the result, on a known device", 2.5, ({ known }) => [TRIP_MS, known.ms]);
     reportRatio("from the click to the result, on a new device", null, ({ one }) => [TRIP_MS, one.ms]);
-    reportRatio(`the same with ${MANY} open requests, over one`, 1.5, ({ one, many }) => [one.ms, many.ms]);
+    reportRatio(
+      `from the click to the result, on a new device with ${MANY} open requests, over one with a single request`,
+      1.5,
+      ({ one, many }) => [one.ms, many.ms],
+    );
     const lost = runs.filter(({ isCounted }) => !isCounted).length;
-    reportValue(`clicks without a receipt, if the device is cut off after ${CUT_OFF_MS} ms`, lost, `of ${RUNS}`, 0);
-    reportValue("a receipt", Math.max(...runs.map(({ known }) => known.receiptBytes)) / 1_000, "KB", 5);
+    check(`clicks without a receipt, if the device is cut off after ${CUT_OFF_MS} ms`, lost, `of ${RUNS}`, 0);
+    reportValue("the size of a receipt", Math.max(...runs.map(({ known }) => known.receiptBytes)) / 1_000, "KB", 5);
   });
 } finally {
   relay?.stop();

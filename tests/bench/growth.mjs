@@ -98,10 +98,14 @@ async function measure(state, count, isArchived) {
     const { pausedMs } = await operate(url, "reshard", String(SHARDS));
     const cleanUpMs = performance.now() - startMs - pausedMs;
     const what = `${count.toLocaleString("en")} ${isArchived ? "archived envelopes" : "envelopes of 1 KiB"}`;
-    reportTurns(`${what}: the pause`, [[baselineSeconds, pausedMs / 1_000]], "s", null);
-    reportValue("the same: the shard's size, over the pause", before / (pausedMs / 1_000), "MB/s");
-    reportValue("the same: the clean-up after the pause", cleanUpMs / 1_000, "s");
-    reportTurns("the same: shard 0 afterwards, over its size before", [[before, await megabytes()]], "MB", 0.4);
+    reportTurns(`the pause, with ${what}`, [[baselineSeconds, pausedMs / 1_000]], "s");
+    reportValue(`the clean-up, with ${what}`, cleanUpMs / 1_000, "s");
+    reportTurns(
+      `the first shard's size afterwards, over its size with ${what}`,
+      [[before, await megabytes()]],
+      "MB",
+      0.4,
+    );
   });
   let kept = 0;
   for (const database of shardsIn(state)) kept += database.prepare("SELECT count(*) AS rows FROM envelope").get().rows;

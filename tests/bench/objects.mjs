@@ -3,7 +3,7 @@
 
 import { fork } from "node:child_process";
 import { once } from "node:events";
-import { chosenParts, reportValue } from "./support/figures.mjs";
+import { check, chosenParts } from "./support/figures.mjs";
 
 /** Each part has its own process. One that fails counts as a missed goal, so that the others' figures are kept. */
 async function run(part) {
@@ -11,7 +11,7 @@ async function run(part) {
     fork(new URL("objects/part.mjs", import.meta.url), [part, ...process.argv.slice(2)]),
     "exit",
   );
-  if (status !== 0) reportValue(`the part \`${part}\` has failed`, 1, "failures", 0);
+  check(`the part \`${part}\` has failed`, Number(status !== 0), "failures", 0);
 }
 
 for (const part of chosenParts(["wakes", "crowd", "absence", "flood", "memory", "depth", "capacity"])) await run(part);

@@ -56,24 +56,25 @@ try {
   };
   const on = (next) => ({ ...addressOf(deployment), next, expect: requests.expectSuccess });
   // The busiest row comes first, because it warms up the code fastest.
-  for (const [inFlight, goal] of [
-    [64, 0.65],
-    [1, 0.38],
+  for (const [inFlight, goal, guard] of [
+    [64, 1.1, 0.65],
+    [1, 0.65, 0.38],
   ]) {
-    await compare(`publish, ${inFlight} in flight`, {
+    await compare(`publishes of one envelope, ${inFlight} at a time`, {
       measure: MEASURES.requests,
       goal,
+      guard,
       baseline: { ...bare("one", "store", row), inFlight },
       conclave: { ...on(messages()), inFlight },
     });
   }
-  await compare(`a commit and ${WELCOMES} Welcomes, against two calls`, {
+  await compare(`adding ${WELCOMES} members to an XMTP group, over two calls to the baseline`, {
     measure: MEASURES.latency,
     goal: 2.5,
     baseline: { ...bare("two", "pair", row), inFlight: 1 },
     conclave: { ...on(commits()), inFlight: 1 },
   });
-  await compare(`publish of ${BATCH} envelopes, 8 in flight`, {
+  await compare(`publishes of ${BATCH} envelopes, 8 at a time`, {
     measure: MEASURES.rows(BATCH),
     goal: 0.8,
     baseline: { ...bare("one", "store-batch", rows), inFlight: 8 },

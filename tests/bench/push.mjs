@@ -11,9 +11,6 @@ import { RAISED_LIMITS } from "./support/load.mjs";
 
 const BROWSERS = isQuick ? 200 : 1_600;
 const ANSWER_MS = 100;
-/** As many as the Dispatcher has open at one push service. */
-const IN_FLIGHT = 5;
-const BASELINE_ROUNDS = 20;
 
 /** Makes a webhook or a browser's subscription answer slowly. `arrivals` gets the time of each request. */
 const slow = (target, arrivals = []) =>
@@ -23,16 +20,6 @@ const fromAnotherAddress = (next) => (request) => {
   request.header.set("cf-connecting-ip", "203.0.113.9");
   return next(request);
 };
-
-/** The baseline: requests a second, with nothing to store or to encrypt. */
-async function fetchRate({ url }) {
-  const startMs = performance.now();
-  const post = async () => {
-    for (let round = 0; round < BASELINE_ROUNDS; round += 1) await fetch(url, { method: "POST", body: "x" });
-  };
-  await Promise.all(Array.from({ length: IN_FLIGHT }, post));
-  return (IN_FLIGHT * BASELINE_ROUNDS * 1_000) / (performance.now() - startMs);
-}
 
 async function measure(receiver, url) {
   const client = connect(url);
@@ -46,7 +33,6 @@ async function measure(receiver, url) {
   const browser = slow(receiver.subscription());
   await subscribeTo(client, webhook, [group]);
   await subscribeTo(otherCaller, browser, [group]);
-  const baseline = await fetchRate(slow(receiver.subscription()));
 
   const startMs = performance.now();
   await client.publish.publish({ envelopes: [pushedMessage(crowd)] });
@@ -57,11 +43,10 @@ async function measure(receiver, url) {
   await until("all pushes", isDone, BROWSERS * 2 * ANSWER_MS);
 
   const conclave = (BROWSERS * 1_000) / (arrivals.at(-1) - startMs);
-  const rate = { conclave, unit: "pushes/s", digits: 1, isMoreBetter: true };
-  report({ what: `a queue of ${BROWSERS.toLocaleString("en")} pushes`, ...rate, goal: 35 });
-  report({ what: "the same, over `fetch` alone", ...rate, baseline, ratio: conclave / baseline, goal: null });
-  reportValue("a webhook of the same caller arrives after", webhook.arrivals[0] - laterMs, "ms");
-  reportValue("another caller's push arrives after", browser.arrivals[0] - laterMs, "ms");
+  const what = `pushing one envelope to ${BROWSERS.toLocaleString("en")} browsers`;
+  report({ what, conclave, unit: "pushes/s", digits: 1, isMoreBetter: true, goal: 35 });
+  reportValue("until a webhook arrives, behind its caller's queue of pushes", webhook.arrivals[0] - laterMs, "ms");
+  reportValue("until a push arrives, behind another caller's queue", browser.arrivals[0] - laterMs, "ms");
 }
 
 await repeatNearGoal(async () => {

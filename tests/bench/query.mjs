@@ -58,16 +58,18 @@ try {
   await fill(port, one);
   // Give the baseline the same number of rows and the same total size as the backend's page.
   await fillBaseline("page", Math.floor((await lengthOf(port, page(one, PAGE))) / PAGE));
-  await compare("page of 1,000 envelopes of 1 KiB", {
+  await compare("reading pages of 1,000 envelopes", {
     measure: MEASURES.bytes,
-    goal: 0.43,
+    goal: 0.8,
+    guard: 0.43,
     ...sides(page(one, PAGE), PAGE, IN_FLIGHT),
   });
   const many = requests.groups(TOPICS);
   await fill(port, many);
-  await compare(`page of one envelope of ${TOPICS} topics`, {
+  await compare(`reading one envelope with a query of ${TOPICS} topics`, {
     measure: MEASURES.latency,
-    goal: 2.9,
+    goal: 2.5,
+    guard: 2.9,
     ...sides(page(many, 1), 1, 1),
   });
 } finally {

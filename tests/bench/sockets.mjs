@@ -118,7 +118,7 @@ async function post(members, pid, milliseconds) {
 
 /** Returns the CPU time of a post, on sockets and over HTTP. */
 async function measurePosts(deployment, baseline) {
-  const what = "a post of four; the clients offer compression";
+  const what = "the backend's work for a post of 4 members on WebSockets";
   const group = groupId();
   const ours = [];
   const theirs = [];
@@ -140,10 +140,9 @@ async function measurePosts(deployment, baseline) {
     while (turns.length < TURNS) turns.push(await turn(2 * TURN_MS));
     reportTurns(what, turns, "ms of CPU", 1.8);
     reportTurns(
-      "the same post over HTTP, against one on sockets",
+      "the backend's work for a post of 4 members by HTTP, over one on WebSockets",
       turns.map((one) => one.slice(1)),
       "ms of CPU",
-      null,
     );
     all.push(...turns);
   });
@@ -171,7 +170,7 @@ async function measureWaking(deployment) {
   }
   for (const member of [author, ...idle]) member.close();
   reportTurns(
-    `the first publish after a sleep, with ${IDLE_STREAMS} idle streams, against one while awake`,
+    `a publish that wakes a shard with ${IDLE_STREAMS} idle streams, over one while it is awake`,
     turns,
     "ms",
     5,
@@ -188,5 +187,5 @@ try {
   await Promise.all([deployment.stop(), baseline.stop()]);
 }
 // Only the test build counts events and rows.
-await reportPrice("on sockets", socketsMs, { testBuild: true, variables });
+await reportPrice("on WebSockets", socketsMs, { testBuild: true, variables });
 await reportPrice("over HTTP", httpMs, { testBuild: true, variables: { ...variables, ...CALLS_OVER_HTTP } });

@@ -134,13 +134,10 @@ async function compare(what, scenes, figures) {
   } finally {
     for (const scene of scenes) scene.close();
   }
-  for (const { of, goal, isMoreBetter, unit, digits } of figures) {
+  for (const { of, ...shown } of figures) {
     report({
       what,
-      unit,
-      digits,
-      goal,
-      isMoreBetter,
+      ...shown,
       baseline: median(turns.map(([run]) => run[of])),
       conclave: median(turns.map(([, run]) => run[of])),
       ratio: median(turns.map(([baselineRun, run]) => run[of] / baselineRun[of])),
@@ -148,8 +145,8 @@ async function compare(what, scenes, figures) {
   }
 }
 
-const latency = (of, goal) => ({ of, goal, isMoreBetter: false, unit: `ms, ${of}`, digits: 2 });
-const deliveries = (goal) => ({ of: "perSecond", goal, isMoreBetter: true, unit: "deliveries/s", digits: 0 });
+const latency = (of, limits) => ({ of, ...limits, isMoreBetter: false, unit: `ms, ${of}`, digits: 2 });
+const deliveries = (limits) => ({ of: "perSecond", ...limits, isMoreBetter: true, unit: "deliveries/s", digits: 0 });
 
 async function deliver(baseline) {
   const deployment = await Deployment.start({ shards: 1, variables, direct: true });
@@ -158,9 +155,14 @@ async function deliver(baseline) {
       await baselineScene(baseline, `fan-${crypto.randomUUID()}`, count),
       await conclaveScene(deployment, [envelopes.groupId()], count),
     ];
-    await repeatNearGoal(async () => compare("live delivery", await scenes(1), [latency("p50", 2.4)]));
     await repeatNearGoal(async () =>
-      compare("fan-out to 1,000 streams", await scenes(FAN_OUT), [deliveries(0.23), latency("p99", null)]),
+      compare("delivery to one stream", await scenes(1), [latency("p50", { goal: 1.5, guard: 2.4 })]),
+    );
+    await repeatNearGoal(async () =>
+      compare("delivery to 1,000 streams", await scenes(FAN_OUT), [
+        deliveries({ guard: 0.23 }),
+        latency("p99", { goal: 2, guard: 4.4 }),
+      ]),
     );
   } finally {
     await deployment.stop();
@@ -189,7 +191,7 @@ async function idle() {
         listener.send(subscribeRequest({ case: "pong", value: { nonce: BigInt(listener.count - PREAMBLE) } }));
       };
     }
-    const busy = await activity();
+    if ((await activity()) < IDLE_STREAMS) throw new Error("the shard did not count the opening of its streams");
     const begin = nonces;
     const wanted = IDLE_STREAMS * IDLE_KEEPALIVES;
     while (nonces - begin < wanted) {
@@ -198,8 +200,7 @@ async function idle() {
     }
     // Subtract the request that reads the counter.
     const asked = (await activity()) - 1;
-    const what = `events that reach the shard of ${IDLE_STREAMS} idle streams in the keepalives of an hour`;
-    reportValue(`${what} (${busy} when they were opened)`, asked, "events", 0);
+    reportValue(`events that wake a shard with ${IDLE_STREAMS} idle streams, in an hour`, asked, "events", 0);
   } finally {
     await deployment.stop();
   }

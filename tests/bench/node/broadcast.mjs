@@ -1,6 +1,6 @@
 // An author's CPU time for one post to many contacts at once. The contacts share one process, so they answer slowly.
 
-import { isQuick, reportTurns, reportValue } from "../support/figures.mjs";
+import { check, isQuick, reportTurns } from "../support/figures.mjs";
 import { Agents, cpuMsOf, newNames } from "./agents.mjs";
 
 const CONTACTS = isQuick ? 40 : 200;
@@ -20,6 +20,11 @@ export async function broadcast(machine) {
   const turns = [];
   while (turns.length < TURNS)
     turns.push([await cpuMsOfPost(addresses.slice(0, SAMPLE), 1), await cpuMsOfPost(addresses, CONTACTS)]);
-  reportTurns(`a post to each of ${CONTACTS} contacts at once, over one at a time`, turns, "ms of CPU", 1.2);
-  reportValue("of these sends, those that ended `delivery-pending`", pending, "sends", 0);
+  reportTurns(
+    `a post when sending to ${CONTACTS} contacts at once, over sending to one at a time`,
+    turns,
+    "ms of CPU",
+    1.2,
+  );
+  check("sends to many contacts that end with `delivery-pending`", pending, "sends", 0);
 }

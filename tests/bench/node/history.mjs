@@ -1,10 +1,10 @@
-// The start of a new process with a long history, against one with none.
+// The start of a new process with a long history: an ordinary one, and one that verifies every signature.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { launch } from "../../support/browser.mjs";
 import { writeLongHistory } from "../../support/long_history.mjs";
-import { isQuick, repeatNearGoal, reportTurns, reportValue } from "../support/figures.mjs";
+import { check, isQuick, repeatNearGoal, reportTurns, reportValue } from "../support/figures.mjs";
 import { median } from "../support/load.mjs";
 import { newNames } from "./agents.mjs";
 import { checkMs } from "./baseline.mjs";
@@ -14,8 +14,8 @@ const TURNS = 3;
 const PASSPHRASE = "only a benchmark";
 
 /** Opens an agent as the only one of a new process. */
-async function start(machine, name, store) {
-  const member = await machine.member(name, { store });
+async function start(machine, name, options = {}) {
+  const member = await machine.member(name, options);
   const { userCPUTime, systemCPUTime, maxRSS } = await member.run(() => process.resourceUsage());
   await member.close();
   return { seconds: (await member.opened) / 1_000, cpuMs: (userCPUTime + systemCPUTime) / 1_000, mib: maxRSS / 1_024 };
@@ -54,17 +54,24 @@ async function longHistory(machine, name) {
 export async function history(machine) {
   const [name, newcomer] = newNames(2);
   const store = await longHistory(machine, name);
+  // The first start of a store does work that no later one repeats.
   await start(machine, newcomer);
+  await start(machine, name, { store });
   await repeatNearGoal(async () => {
     const turns = [];
     while (turns.length < TURNS)
-      turns.push([checkMs(), await start(machine, newcomer), await start(machine, name, store)]);
+      turns.push({
+        signatureMs: checkMs(),
+        empty: await start(machine, newcomer),
+        ordinary: await start(machine, name, { store }),
+        full: await start(machine, name, { store, verifyAll: true }),
+      });
 
-    const what = `a start with ${POSTS} posts of 2 members`;
-    reportValue(what, median(turns.map(([, , long]) => long.seconds)), "s");
-    const cpu = turns.map(([check, none, long]) => [check, (long.cpuMs - none.cpuMs) / POSTS]);
-    reportTurns(`${what}: each post, over one signature check`, cpu, "ms of CPU", 3);
-    const memory = turns.map(([, none, long]) => [none.mib, long.mib]);
-    reportTurns(`${what}: peak memory, over a start with none`, memory, "MiB", 1.5);
+    const what = `a start with ${POSTS.toLocaleString("en")} posts`;
+    reportValue(what, median(turns.map(({ ordinary }) => ordinary.seconds)), "s");
+    const cpu = turns.map(({ signatureMs, empty, full }) => [signatureMs, (full.cpuMs - empty.cpuMs) / POSTS]);
+    reportTurns("a start with `verifyAll`: each stored post, over one signature check", cpu, "ms of CPU", 3);
+    const memory = turns.map(({ empty, ordinary, full }) => Math.max(ordinary.mib, full.mib) / empty.mib);
+    check(`peak memory of ${what}, over a start with none`, median(memory), "times", 1.5);
   });
 }

@@ -24,9 +24,15 @@ export async function missed(machine) {
   const turns = [];
   while (turns.length < TURNS) {
     const presentMs = await cpuMsOf([agents], () => conversation.post(PRESENT_POSTS));
-    // The start verifies the history, whether or not anything was missed.
+    // A start verifies the records that are new to it. The next two starts have none, so they cost the same.
+    await returnAfter(0);
     const startMs = await returnAfter(0);
     turns.push([presentMs / PRESENT_POSTS, ((await returnAfter(POSTS)) - startMs) / POSTS]);
   }
-  reportTurns(`one of ${POSTS} missed posts of 4 members, over a post while present`, turns, "ms of CPU", 0.3);
+  reportTurns(
+    `catching up on one of ${POSTS} missed posts, over receiving it live, 4 members`,
+    turns,
+    "ms of CPU",
+    0.3,
+  );
 }

@@ -9,7 +9,7 @@ const TURNS = isQuick ? 1 : 5;
 export async function posts(machine) {
   for (const [members, warmUp, count, goal] of [
     [2, 300, 40, 3.8],
-    [4, 120, 12, 3.0],
+    [4, 120, 12, 2.6],
     [10, 30, 3, 2.7],
   ]) {
     const conversation = await Conversation.apart(machine, members);
@@ -22,7 +22,7 @@ export async function posts(machine) {
         turns.push([postMs(members, count), cpuMs / count / members]);
       }
       reportTurns(
-        `a post of ${members} members, for each member, over its bare cryptography`,
+        `a member's work for a post, over the bare cryptography, ${members} members`,
         turns,
         "ms of CPU",
         goal,

@@ -10,8 +10,8 @@ export async function sizes(machine) {
   try {
     // A store's file grows in steps, so its growth needs many posts.
     for (const [members, count, receivedGoal, storedGoal] of [
-      [2, 200, 9, 1],
-      [4, 200, 18, 2],
+      [2, 200, 8, 1],
+      [4, 200, 16, 2],
       [10, 3, 55],
       [32, 1, 400],
     ]) {
@@ -33,10 +33,15 @@ export async function sizes(machine) {
       await conversation.post(count);
       await relay.idle();
       const bytes = relay.events.reduce((sum, { what, bytes }) => sum + (what === "receives" ? bytes : 0), 0);
-      reportValue(`a member of ${members} receives for a post`, bytes / members / count / 1_024, "KiB", receivedGoal);
+      reportValue(
+        `a member's download for a post, ${members} members`,
+        bytes / members / count / 1_024,
+        "KiB",
+        receivedGoal,
+      );
       if (storedGoal !== undefined) {
         const growth = ((await storedKib()) - storedBefore) / count;
-        reportValue(`the store of a member of ${members} grows for a post`, growth, "KiB", storedGoal);
+        reportValue(`a member's storage for a post, ${members} members`, growth, "KiB", storedGoal);
       }
       await agents.stop();
     }

@@ -1,7 +1,7 @@
 // Runs approvals for a team of four while three members are away, and then measures their return.
 
 import { approvals } from "../../../target/approvals-package/dist/index.js";
-import { repeatNearGoal, reportTurns, reportValue } from "../support/figures.mjs";
+import { check, repeatNearGoal, reportTurns } from "../support/figures.mjs";
 import { counted, eventually } from "./stage.mjs";
 
 const DAY_MS = 86_400_000;
@@ -31,15 +31,17 @@ export async function measure(stage, scaled) {
   const { alarm, sweptAt } = await objects.call("shop", "stored");
   // The approvals follow each other without a pause, so they need one opening. The next one is that of the daily sweep.
   const extra = openings - 1 + Number(alarm < sweptAt + DAY_MS);
-  reportValue(`${counted(total)} approvals with three members away: reports`, reports, "reports", away.length);
-  reportValue("the same: extra openings, past or scheduled", extra, "openings", 0);
+  const absence = `${counted(total)} approvals with three members away`;
+  check(`calls of \`onError\` in ${absence}`, reports, "calls", away.length);
+  check(`extra wakes, past or scheduled, for ${absence}`, extra, "wakes", 0);
 
   await ann.close();
   await repeatNearGoal(async (run) => {
     const times = {};
     for (const user of ["cem", "dana", "ben"]) times[user] = await timeReturn(stage, `${user}-${run}`);
-    reportTurns("on a return, an open request shows: over a new device", [[times.dana, times.ben]], "ms", 2);
-    reportTurns("the same, over a device that has missed only that request", [[times.cem, times.ben]], "ms", 2);
+    const what = "until a request shows after a long absence";
+    reportTurns(`${what}, over a new device`, [[times.dana, times.ben]], "ms", 2);
+    reportTurns(`${what}, over a device that missed only that request`, [[times.cem, times.ben]], "ms", 2);
   });
 }
 

@@ -1,13 +1,9 @@
 // Measures how much of an object's storage an approval takes for ever, and what each device adds.
 
 import { reportValue } from "../support/figures.mjs";
-import { counted } from "./stage.mjs";
 
 const USERS = 10;
 const KB_MAX = 18;
-
-/** An object of this size takes no new requests. */
-const USABLE_KB = 9e6;
 
 export async function measure(stage, scaled) {
   // With fewer, the figure is mostly that of pages that are not full yet.
@@ -35,8 +31,7 @@ export async function measure(stage, scaled) {
   const first = await growth(devices.slice(1), 1);
   const one = await growth(devices, rounds);
   const two = await growth(devices.slice(0, USERS / 2), rounds, devices.slice(USERS / 2));
-  reportValue(`storage for one of ${counted(USERS * rounds)} approvals with a reply`, one, "KB", KB_MAX);
-  reportValue("such approvals in 9 GB", Math.floor(USABLE_KB / one / 1_000), "thousands");
-  reportValue("more storage if the request goes to a second device", two - one, "KB");
-  reportValue("more storage for a device's first approval", first - one, "KB");
+  reportValue("storage for an approval with a reply", one, "KB", KB_MAX);
+  reportValue("extra storage if the request goes to a second device", two - one, "KB");
+  reportValue("extra storage for a device's first approval", first - one, "KB");
 }

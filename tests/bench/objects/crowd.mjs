@@ -2,7 +2,7 @@
 
 import { temporaryFolder } from "../../support/deployment.mjs";
 import { operate } from "../../support/operator.mjs";
-import { repeatNearGoal, reportTurns, reportValue } from "../support/figures.mjs";
+import { check, repeatNearGoal, reportTurns, reportValue } from "../support/figures.mjs";
 import { counted, eventually } from "./stage.mjs";
 
 const AT_ONCE = 8;
@@ -10,12 +10,15 @@ const AT_ONCE = 8;
 /** The goal for the scrub is that of an agent with this many approvals. */
 const LARGE = 100_000;
 
-const MEASURES = [
-  ["CPU time", "cpuMs", "ms"],
-  ["wasm memory", "wasmMiB", "MiB"],
-  ["rows read", "rowsRead", "rows"],
-  ["rows written", "rowsWritten", "rows"],
-  ["publishes", "publishes", "calls"],
+/** The goal for each cost of the last approvals, over that of the early ones. */
+const SLOWDOWN_MAX = 1.25;
+
+/** The costs other than CPU time. */
+const CHECKS = [
+  ["wasm memory", "wasmMiB"],
+  ["rows read", "rowsRead"],
+  ["rows written", "rowsWritten"],
+  ["publishes", "publishes"],
 ];
 
 /** Calls `work` with the numbers from `first` to below `end`, a few at once. */
@@ -50,9 +53,10 @@ export async function measure(stage, scaled) {
   const first = await stage.cost("shop", () => ask(users, users + batch));
   await stage.cost("shop", () => ask(users + batch, total - batch));
   const last = await stage.cost("shop", () => ask(total - batch, total));
-  const what = `the last ${batch} of ${counted(total)} approvals for ${users} users, over the first in begun conversations`;
-  for (const [name, field, unit] of MEASURES)
-    reportTurns(`${what}: ${name}`, [[first[field], last[field]]], unit, 1.25);
+  const after = `after ${counted(total)} approvals`;
+  reportTurns(`slowdown ${after}`, [[first.cpuMs, last.cpuMs]], "ms of CPU", SLOWDOWN_MAX);
+  for (const [name, field] of CHECKS)
+    check(`growth of ${name} ${after}`, last[field] / first[field], "times", SLOWDOWN_MAX);
 
   await Promise.all(devices.map((device) => device.close()));
   const maintain = (scrubs) =>
@@ -63,11 +67,11 @@ export async function measure(stage, scaled) {
   await repeatNearGoal(async () => {
     const sweep = await maintain(false);
     const scrub = await maintain(true);
-    reportValue("a sweep and a scrub of that store: publishes", scrub.publishes, "calls", 0);
-    reportValue("the same: CPU time of the longest event", scrub.eventMs, "ms", 30_000);
+    check("publishes while old records are verified", scrub.publishes, "calls", 0);
+    check("the longest event while old records are verified", scrub.eventMs, "ms of CPU", 30_000);
     // The opening and the sweep are in both.
     const dailyMs = ((scrub.cpuMs - sweep.cpuMs) * LARGE) / total / 7;
-    reportValue(`the scrub alone, scaled to ${counted(LARGE)} approvals: CPU time for a day`, dailyMs / 1_000, "s", 40);
+    reportValue(`verifying old records, scaled to ${counted(LARGE)} approvals`, dailyMs / 1_000, "s of CPU a day", 40);
   });
 
   const backup = temporaryFolder();
@@ -75,10 +79,10 @@ export async function measure(stage, scaled) {
   await operate(deployment.url, "restore", backup.path).finally(backup.remove);
   const away = devices.filter((_, user) => isAway(user)).length;
   reportValue(
-    `a restart of the Router, with ${away} users away: publishes`,
+    `publishes after the backend is restored from a backup, with ${away} users away`,
     (await maintain()).publishes,
     "calls",
     away,
   );
-  reportValue("the next wake: publishes", (await maintain()).publishes, "calls", 0);
+  check("publishes in the second wake after a restore", (await maintain()).publishes, "calls", 0);
 }

@@ -9,16 +9,10 @@ export async function measure({ objects }, scaled) {
   await objects.start(variables, "tests/support/agent_objects/with_backend.js");
   for (const name of ["ping", "pong"]) await objects.call(name, "start");
   // Each answers a number with the next lower one. So after an even number, `ping` gets the last message.
-  for (const [round, messages] of [10, 10 + 2 * scaled(95)].entries()) {
-    await objects.limits.take();
-    await objects.call("ping", "say", "agent:pong", String(messages));
-    const ends = async () => (await objects.call("ping", "log")).handled.filter((text) => text === "1").length;
-    await eventually("the last message", async () => (await ends()) > round);
-    reportValue(
-      `depth after ${messages} messages between two agents`,
-      (await objects.limits.take()).depth,
-      "invocations",
-      8,
-    );
-  }
+  const messages = 2 * scaled(100);
+  await objects.limits.take();
+  await objects.call("ping", "say", "agent:pong", String(messages));
+  await eventually("the last message", async () => (await objects.call("ping", "log")).handled.includes("1"));
+  const { depth } = await objects.limits.take();
+  reportValue(`nested Worker invocations while two agents exchange ${messages} messages`, depth, "invocations", 8);
 }

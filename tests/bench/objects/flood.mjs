@@ -1,11 +1,14 @@
 // Measures how much later one user's result comes while another user floods the agent.
 
 import { approvals } from "../../../target/approvals-package/dist/index.js";
-import { reportValue } from "../support/figures.mjs";
+import { check, reportValue } from "../support/figures.mjs";
 import { eventually, MIB } from "./stage.mjs";
 
 /** What the Worker's handler takes for the text `slow`. */
 const HANDLER_MS = 1_000;
+
+/** The goal for the isolate's memory: half of Cloudflare's limit. */
+const MIB_MAX = 64;
 
 /** 60 of these are about 2 MiB. Parsed, each is several thousand objects. */
 export const NESTED = [{ type: "data", value: Array(100).fill(JSON.parse(`${'{"":'.repeat(58)}0${"}".repeat(58)}`)) }];
@@ -20,6 +23,12 @@ const FLOODS = {
   notices: [60, (flooder) => flooder.run(send, [[{ type: "text", text: "quiet" }, ...NESTED], { until: "stored" }])],
   messages: [20, (flooder) => flooder.run(send, ["slow"])],
 };
+
+/** Reports the isolate's memory since the last `limits.take`. Its samples can miss a short peak, so this also checks the peak of wasm memory. */
+export async function reportMemory(objects, situation) {
+  reportValue(`memory ${situation}`, (await objects.limits.take()).memoryBytes / MIB, "MiB", MIB_MAX);
+  check(`the most wasm memory so far, ${situation}`, (await objects.call("shop", "wasmPeak")) / MIB, "MiB", MIB_MAX);
+}
 
 export async function measure(stage) {
   await stage.start();
@@ -41,6 +50,7 @@ export async function measure(stage) {
   await timeResult();
   const calmMs = await timeResult();
   await objects.limits.take();
+  const delaysMs = {};
   for (const [name, [steps, step]] of Object.entries(FLOODS)) {
     const flooder = await stage.member(name);
     const order = () => stage.order("shop", { user: `user:${name}` });
@@ -58,9 +68,11 @@ export async function measure(stage) {
     isOver = true;
     await flood;
     await flooder.kill();
-    const goalMs = 1_000 + (name === "messages" ? HANDLER_MS : 0);
-    reportValue(`a result, while another user floods with ${name}: later by`, floodedMs - calmMs, "ms", goalMs);
+    delaysMs[name] = floodedMs - calmMs;
   }
-  reportValue("the isolate's memory in those floods", (await objects.limits.take()).memoryBytes / MIB, "MiB", 64);
-  reportValue("the most wasm memory in those floods", (await objects.call("shop", "wasmPeak")) / MIB, "MiB");
+  const { messages, ...others } = delaysMs;
+  const what = "delay of a result while another user floods the agent";
+  reportValue(`${what} with messages`, messages, "ms", 1_000 + HANDLER_MS);
+  reportValue(`${what} in other ways, at worst`, Math.max(...Object.values(others)), "ms", 1_000);
+  await reportMemory(objects, "while a user floods the agent");
 }

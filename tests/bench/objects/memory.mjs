@@ -1,10 +1,7 @@
 // Measures the isolate's memory while the posts of several users wait.
 
-import { reportValue } from "../support/figures.mjs";
-import { NESTED } from "./flood.mjs";
-import { eventually, MIB } from "./stage.mjs";
-
-const MIB_MAX = 64;
+import { NESTED, reportMemory } from "./flood.mjs";
+import { eventually } from "./stage.mjs";
 
 /** The large messages of three users. */
 const MESSAGES = 207;
@@ -16,10 +13,6 @@ export async function measure(stage) {
   const { objects } = stage;
   const devices = await Promise.all(Array.from({ length: 8 }, (_, index) => stage.device(`user-${index}`)));
   for (const device of devices) await stage.approval("shop", device);
-  const report = async (what) => {
-    reportValue(`the isolate's memory with ${what}`, (await objects.limits.take()).memoryBytes / MIB, "MiB", MIB_MAX);
-    reportValue(`the most wasm memory so far, with ${what}`, (await objects.call("shop", "wasmPeak")) / MIB, "MiB");
-  };
   const sendAll = async (device, count, content, options) => {
     for (let sent = 0; sent < count; sent += 1) await device.send("agent:shop", content, options);
   };
@@ -27,7 +20,7 @@ export async function measure(stage) {
   await objects.limits.take();
   await devices[0].send("agent:shop", "stuck");
   await Promise.all(devices.slice(0, 3).map((device) => sendAll(device, MESSAGES, `quiet${"x".repeat(32_700)}`)));
-  await report(`${3 * MESSAGES} messages of 32 KB behind a slow handler`);
+  await reportMemory(objects, `while ${3 * MESSAGES} messages of 32 KB wait for a slow handler`);
   await objects.call("shop", "release");
   await stage.asleep("shop");
 
@@ -43,5 +36,5 @@ export async function measure(stage) {
   const begun = async () => (await objects.call("shop", "keys", "notices", "")).length;
   await eventually("the notices", async () => (await begun()) === devices.length, 1_000);
   await stage.asleep("shop");
-  await report("the nested notices of eight users");
+  await reportMemory(objects, "while eight users send deeply nested JSON");
 }

@@ -1,7 +1,7 @@
 // Compares the wakes of a new agent with those of a large one. The large one has three real users, and copies of two as ballast.
 
 import { approvals } from "../../../target/approvals-package/dist/index.js";
-import { reportTurns, reportValue } from "../support/figures.mjs";
+import { check, reportTurns, reportValue } from "../support/figures.mjs";
 import { Ballast } from "./ballast.mjs";
 import { counted, eventually } from "./stage.mjs";
 
@@ -10,12 +10,12 @@ const APPROVALS_EACH = 10;
 /** These are real, and each takes a fraction of a second. `CONCLAVE_BENCH_LONG=5000` measures the history that the goals are meant for. */
 const LONG = Number(process.env.CONCLAVE_BENCH_LONG ?? 200);
 
-const MEASURES = [
-  ["CPU time", "cpuMs", "ms", 2],
-  ["wasm memory", "wasmMiB", "MiB", 2],
-  ["rows read", "rowsRead", "rows", 2],
-  ["rows written", "rowsWritten", "rows", 2],
-  ["publishes", "publishes", "calls", 1],
+/** What else a wake of the large agent costs, and the goal for its ratio to a new agent's. */
+const CHECKS = [
+  ["wasm memory", "wasmMiB", 2],
+  ["rows read", "rowsRead", 2],
+  ["rows written", "rowsWritten", 2],
+  ["publishes", "publishes", 1],
 ];
 
 async function repeat(count, work) {
@@ -66,12 +66,12 @@ export async function measure(stage, scaled) {
     await stage.asleep("large", openings);
     await visit(() => undefined);
   });
-  reportValue("an approval whose device comes three times: openings", whole.openings, "openings", 4);
-  reportValue("the same: rows written", whole.rowsWritten, "rows", 150);
+  check("wakes for an approval whose device connects three times", whole.openings, "wakes", 4);
+  reportValue("rows written for an approval whose device connects three times", whole.rowsWritten, "rows", 150);
 
   active = await stage.device(names[1]);
   const quick = await stage.cost("large", () => stage.approval("large", active));
-  reportValue("an approval that is decided at once: rows written", quick.rowsWritten, "rows", 150);
+  reportValue("rows written for an approval that is decided at once", quick.rowsWritten, "rows", 150);
 
   const cases = [
     ["new", first],
@@ -85,17 +85,17 @@ export async function measure(stage, scaled) {
     costs.push(await stage.cost(agent, async () => (await approvals(device).next()).approve(), { pausesProbe: true }));
   const [young, large, longest] = costs;
   const size = `${counted(users)} users and ${counted(users * APPROVALS_EACH)} approvals`;
-  for (const [name, field, unit, goal] of MEASURES)
-    reportTurns(`a wake for one decision, with ${size}: ${name}`, [[young[field], large[field]]], unit, goal);
-  const user = `the same for a user with ${counted(longCount)} approvals`;
-  reportValue(`${user}: more CPU time`, longest.cpuMs - large.cpuMs, "ms", 150);
-  reportValue(`${user}: more wasm memory`, longest.wasmMiB - large.wasmMiB, "MiB", 12);
+  const wake = `a wake for one decision, with ${size}, over a new agent's`;
+  reportTurns(wake, [[young.cpuMs, large.cpuMs]], "ms of CPU", 2);
+  for (const [name, field, goal] of CHECKS) check(`${name} of ${wake}`, large[field] / young[field], "times", goal);
+  const history = `a wake for a user with ${counted(longCount)} earlier approvals`;
+  reportValue(`extra work in ${history}`, longest.cpuMs - large.cpuMs, "ms of CPU", 150);
+  check(`extra wasm memory in ${history}`, longest.wasmMiB - large.wasmMiB, "MiB", 12);
 
   const day = await stage.cost("large", async () => {
     await objects.call("large", "maintain");
     await eventually("the sweep", async () => (await objects.call("large", "stored")).sweptAt > 0);
   });
-  reportValue("a day with nothing new: publishes", day.publishes, "calls", 0);
-  reportValue("its sweep: CPU time", day.cpuMs, "ms");
-  reportValue("its sweep: rows read", day.rowsRead, "rows");
+  check("publishes on a day without new messages", day.publishes, "calls", 0);
+  reportValue(`the daily search for missed messages, with ${counted(users)} users`, day.cpuMs, "ms of CPU");
 }

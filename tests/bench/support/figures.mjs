@@ -111,6 +111,11 @@ export function reportValue(what, value, unit, goal, guard) {
   report({ what, unit, conclave: value, goal, guard });
 }
 
+/** Holds a goal that would tell a user little while it is met. It gets a row only if `value` is above `goal`. */
+export function check(what, value, unit, goal) {
+  if (!meets({ conclave: value }, goal)) reportValue(what, value, unit, goal);
+}
+
 /** Runs `baseline` and `conclave` (both options for `Side.open`) alternately and reports the medians. `conclave.pid` is the process to profile. */
 export function compare(what, options) {
   return repeatNearGoal(() => compareOnce(what, options));

@@ -42,7 +42,7 @@ async function count(deployment, relay, endpoints) {
   };
 }
 
-/** Reports the counts and the price of a post that takes `cpuMs`, on a deployment with these `options`. */
+/** Reports the price of a post that takes `cpuMs`, on a deployment with these `options`. */
 export async function reportPrice(way, cpuMs, options) {
   const deployment = await Deployment.start({ shards: 1, direct: true, ...options });
   const relay = await Relay.start(deployment.url);
@@ -58,11 +58,7 @@ export async function reportPrice(way, cpuMs, options) {
       (events - messages) * PRICES.objectRequest +
       messages * PRICES.objectMessage +
       rows * PRICES.row;
-    reportValue(`a post ${way}: requests to the Worker`, requests, "requests");
-    reportValue(`a post ${way}: requests to the shard`, events - messages, "requests");
-    reportValue(`a post ${way}: WebSocket messages to the shard`, messages, "messages");
-    reportValue(`a post ${way}: rows written`, rows, "rows");
-    reportValue(`a million posts ${way}`, dollars, "dollars");
+    reportValue(`the price of a million posts ${way}`, dollars, "dollars");
   } finally {
     await Promise.all(endpoints.map((endpoint) => endpoint.close()));
     relay.stop();
