@@ -1,7 +1,7 @@
 // Generates the table of download sizes in the README of each library: one row for each entry point.
 //
 //     node web-client/tools/sizes.mjs            writes the tables
-//     node web-client/tools/sizes.mjs --check    fails when one is stale, or when an entry exceeds its size budget
+//     node web-client/tools/sizes.mjs --check    fails when one is stale, or when an entry exceeds its size guard
 
 import path from "node:path";
 import zlib from "node:zlib";
@@ -14,10 +14,10 @@ import { put } from "./generated.mjs";
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const MODULE = path.join(root, "target/client-package/dist/conclave_web_client_bg.wasm");
 const READMES = { client: "web-client/README.md", approvals: "apps/approvals/README.md" };
-/** The endpoint's size budget, including module and glue, in KiB after brotli. */
+/** The endpoint's size guard, including module and glue, in KiB after brotli. It is no goal: it only shows growth that nobody intended. */
 const ENDPOINT_KIB_MAX = 665;
 /**
- * The budgets of the entries that add code to an endpoint. An entry of the approvals counts with the client's scripts that it imports.
+ * The guards of the entries that add code to an endpoint. An entry of the approvals counts with the client's scripts that it imports.
  * @type {Record<string, number>}
  */
 const LAYERED_KIB_MAX = {
@@ -73,7 +73,7 @@ async function scriptsOf(entry) {
 const kib = (bytes) => (bytes / 1024).toFixed(1);
 
 /**
- * Measures each entry point, and fails the script if one exceeds its budget.
+ * Measures each entry point, and fails the script if one exceeds its guard.
  * @param {keyof typeof READMES} library
  */
 async function tableOf(library) {

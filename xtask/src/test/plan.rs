@@ -48,7 +48,7 @@ const WAITING: &[&str] = &[
 /// The files of [`Queue::Background`].
 const BACKGROUND: &[&str] = &["agents/planted_mistakes", "agents/simulated_year"];
 
-/// The files that mean nothing on quick builds: one has the size budgets, and in the other wrangler makes release builds.
+/// The files that mean nothing on quick builds: one has the size guards, and in the other wrangler makes release builds.
 const RELEASE_ONLY: &[&str] = &["platform/size", "platform/wrangler"];
 
 const QUICK_LEAVES_OUT: &str = "That was the quick run. `cargo xtask test --all` tests release builds, and adds the other crates, more seeds,\n\
