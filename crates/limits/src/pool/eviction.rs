@@ -108,24 +108,24 @@ impl Lease {
 impl State {
     /// What the lease `id` of `caller` may evict: the caller's own, and that of others. Each list is in the order of eviction.
     fn plan_eviction(&self, caller: &Holder, id: u64, needed: u64, now_ns: u64) -> [Vec<Victim>; 2] {
-        let (mut own, mut others, mut rivals) = (Vec::new(), Vec::new(), Vec::new());
-        for (holder, victims) in self.evictable_by(caller, id) {
-            if holder == caller {
-                own = split_stalled(victims, STALLED_NS, now_ns).0;
-                continue;
-            }
-            let patience_ns = self.patience_ns(&victims, now_ns);
-            let (mut stalled, moving) = split_stalled(victims, patience_ns, now_ns);
-            rivals.push(self.rival(self.held_by(holder) - units_of(&stalled), moving, now_ns));
-            others.append(&mut stalled);
-        }
-        for stalled in [&mut own, &mut others] {
-            stalled.sort_by_key(|victim| victim.output.unread_since_ns());
-        }
-        let (own_units, mut other_units) = (units_of(&own), units_of(&others));
+        let own = self.evictable(id, |holder| holder == caller);
+        let (mut own, _) = split_stalled(own.map(|(_, victim)| victim).collect(), STALLED_NS, now_ns);
+        own.sort_by_key(|victim| victim.output.unread_since_ns());
+        let own_units = units_of(&own);
         if self.room_after(caller, own_units, 0) >= needed {
             return [own, Vec::new()];
         }
+        // No other caller's memory helps a caller at its own quota, so its calls must not sort everybody's streams.
+        let in_reach = if caller.is_guest {
+            self.used_by_guests
+        } else {
+            self.used
+        };
+        if self.room_after(caller, own_units, in_reach - self.held_by(caller)) < needed {
+            return Default::default();
+        }
+        let (mut others, mut rivals) = self.stalled_and_rivals(caller, id, now_ns);
+        let mut other_units = units_of(&others);
         // The list ends as soon as it is enough. A half-sent frame gives way late, and nobody behind it must pay for that.
         let wanted = self.held_by(caller).saturating_add(needed);
         while self.room_after(caller, own_units, other_units) < needed {
@@ -142,22 +142,38 @@ impl State {
         [own, others]
     }
 
-    /// All that the lease `id` of `caller` could evict if it had a reason, by its holder.
-    fn evictable_by(&self, caller: &Holder, id: u64) -> BTreeMap<&Holder, Vec<Victim>> {
-        let mut victims: BTreeMap<_, Vec<_>> = BTreeMap::new();
-        for (other, entry) in &self.entries {
-            if *other != id
-                && (entry.caller.is_guest || !caller.is_guest)
-                && let Some(output) = entry.output.as_ref().and_then(Weak::upgrade)
-            {
-                let units = entry.units;
-                victims
-                    .entry(&entry.caller)
-                    .or_default()
-                    .push(Victim { units, output });
-            }
+    /// What other callers can lose to the lease `id` of `caller`: all that has stalled, the longest first, and the rest.
+    fn stalled_and_rivals(&self, caller: &Holder, id: u64, now_ns: u64) -> (Vec<Victim>, Vec<Rival>) {
+        let is_in_reach = |holder: &Holder| holder != caller && (holder.is_guest || !caller.is_guest);
+        let mut by_holder: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for (holder, victim) in self.evictable(id, is_in_reach) {
+            by_holder.entry(holder).or_default().push(victim);
         }
-        victims
+        let (mut all_stalled, mut rivals) = (Vec::new(), Vec::new());
+        for (holder, victims) in by_holder {
+            let patience_ns = self.patience_ns(&victims, now_ns);
+            let (mut stalled, moving) = split_stalled(victims, patience_ns, now_ns);
+            rivals.push(self.rival(self.held_by(holder) - units_of(&stalled), moving, now_ns));
+            all_stalled.append(&mut stalled);
+        }
+        all_stalled.sort_by_key(|victim| victim.output.unread_since_ns());
+        (all_stalled, rivals)
+    }
+
+    /// All that the lease `id` could evict from the wanted holders, if it had a reason.
+    fn evictable(
+        &self,
+        id: u64,
+        is_wanted: impl Fn(&Holder) -> bool,
+    ) -> impl Iterator<Item = (&Holder, Victim)> {
+        self.entries
+            .iter()
+            .filter(move |(other, entry)| **other != id && is_wanted(&entry.caller))
+            .filter_map(|(_, entry)| {
+                let output = entry.output.as_ref()?.upgrade()?;
+                let units = entry.units;
+                Some((&entry.caller, Victim { units, output }))
+            })
     }
 
     /// How long the readers among one caller's `victims` may stall before others evict them. A caller that leaves more
@@ -291,6 +307,41 @@ mod tests {
             ask_at_most(Eviction::Queue, &readers, 990, 100),
             (false, vec![50, 900])
         );
+    }
+
+    #[test]
+    fn a_caller_at_its_own_quota_looks_at_no_reader_of_another() {
+        struct Untouchable;
+
+        impl Evictable for Untouchable {
+            fn unread_since_ns(&self) -> Option<u64> {
+                panic!("another caller's reader was looked at");
+            }
+
+            fn evict(&self, _: Eviction) {
+                panic!("another caller's reader was evicted");
+            }
+        }
+
+        for (since_s, is_served) in [(None, false), (Some(0), true)] {
+            let pool = Pool::new(CAPACITY);
+            let lease = |name| pool.lease(Some(&CallerId::api_key(name)), 0);
+            let output: Rc<dyn Evictable> = Rc::new(Untouchable);
+            let mut other = lease("b");
+            other.resize(900);
+            other.set_evictable(Rc::downgrade(&output));
+            let _own = Rc::<Reader>::new_cyclic(|reader| {
+                let mut lease = lease("a");
+                lease.resize(900);
+                lease.set_evictable(reader.clone());
+                let lease = RefCell::new(lease);
+                Reader { lease, since_s }
+            });
+            assert_eq!(
+                lease("a").try_resize_evicting(200, 0, Eviction::All, 10 * SECOND_NS),
+                is_served
+            );
+        }
     }
 
     #[test]
