@@ -7,6 +7,8 @@ import { Peers, textOf } from "./peers.mjs";
 
 const MISSED = Number(process.env.CONCLAVE_BENCH_POSTS ?? (isQuick ? 30 : 300));
 const TURNS = isQuick ? 1 : 2;
+/** A view's first page. So the baseline of every turn shows as many rows. */
+const EARLIER_POSTS = 50;
 
 async function missedAmong(size, browser, machine) {
   const name = `returner-of-${size}`;
@@ -16,6 +18,7 @@ async function missedAmong(size, browser, machine) {
     await using tab = await browser.newTab();
     await tab.load(app);
     await peers.begin(tab);
+    await peers.post(EARLIER_POSTS - peers.posts);
     await tab.call("hasRead", peers.posts);
   }
 
@@ -41,7 +44,7 @@ async function missedAmong(size, browser, machine) {
   const turns = [];
   while (turns.length < TURNS) {
     // The first start after many posts may have more to check. As a baseline, it would flatter the ratio.
-    if (turns.length > 0) await returnAfter(0);
+    await returnAfter(0);
     turns.push([await returnAfter(0), await returnAfter(MISSED, turns.length === TURNS - 1 && what)]);
   }
   const pairs = turns.map((turn) => turn.map(({ shown }) => shown.ms));

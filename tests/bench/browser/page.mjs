@@ -27,9 +27,9 @@ async function when(holds) {
 
 const fail = (error) => note({ error });
 
-new PerformanceObserver((tasks) => {
+const longTasks = new PerformanceObserver((tasks) => {
   seen.longestTaskMs = Math.max(seen.longestTaskMs, ...tasks.getEntries().map(({ duration }) => duration));
-}).observe({ type: "longtask", buffered: true });
+});
 
 async function acknowledgeAll(endpoint) {
   for await (const { acknowledge } of endpoint.messages()) {
@@ -39,6 +39,8 @@ async function acknowledgeAll(endpoint) {
 }
 
 function subscribe(endpoint) {
+  // Not earlier: running the scripts is a long task of every start.
+  longTasks.observe({ type: "longtask" });
   conversations(endpoint).subscribe((list) => note({ list }));
   const view = conversation(endpoint, address);
   view.subscribe((snapshot) => {
