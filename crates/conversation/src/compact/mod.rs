@@ -21,6 +21,7 @@ mod writer;
 
 pub use claim::Claim;
 pub use plaintext::{pack, unpack};
+pub(crate) use reader::DecodeContent;
 pub use reader::{CompactError, Problem, Reader};
 pub use writer::Writer;
 

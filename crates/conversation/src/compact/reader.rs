@@ -47,6 +47,9 @@ pub enum Problem {
     Content(ContentError),
 }
 
+/// Turns the bytes of a post's content into its value.
+pub(crate) type DecodeContent = fn(&[u8]) -> Result<Content, ContentError>;
+
 /// Reads the parts that a [`Writer`](super::Writer) wrote. Every method fails with a [`CompactError`] if the next bytes are
 /// not its part.
 #[derive(Debug)]
@@ -54,15 +57,26 @@ pub struct Reader<'a> {
     membership: &'a Membership,
     rest: &'a [u8],
     length: usize,
+    decode_content: DecodeContent,
 }
 
 impl<'a> Reader<'a> {
     /// Starts at the first byte.
     pub fn new(bytes: &'a [u8], membership: &'a Membership) -> Self {
+        Self::with_decoder(bytes, membership, Content::decode)
+    }
+
+    /// Like [`new`](Self::new), with another decoder of content.
+    pub(crate) fn with_decoder(
+        bytes: &'a [u8],
+        membership: &'a Membership,
+        decode_content: DecodeContent,
+    ) -> Self {
         Self {
             membership,
             rest: bytes,
             length: bytes.len(),
+            decode_content,
         }
     }
 
@@ -128,7 +142,7 @@ impl<'a> Reader<'a> {
     /// Reads a post's content, after its length.
     pub fn content(&mut self) -> Result<Content, CompactError> {
         let length = u16::from_be_bytes(self.array()?);
-        Content::decode(self.bytes(length.into())?).map_err(|error| self.fail(Problem::Content(error)))
+        (self.decode_content)(self.bytes(length.into())?).map_err(|error| self.fail(Problem::Content(error)))
     }
 
     /// Reads one signature, and rebuilds the message in which `signer` makes the claim.

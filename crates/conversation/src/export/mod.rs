@@ -219,7 +219,7 @@ impl ExportVerifier {
         }
         if let ExportLine::Record(record) = &item {
             let post = record.record_core().post_intent();
-            self.posts.add(post, post.hash())?;
+            self.posts.add(post.author_agent_id, post.post_id, post.hash())?;
         }
         Ok((item, State::Within(membership, Some(after))))
     }

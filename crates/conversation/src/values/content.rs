@@ -118,6 +118,12 @@ impl Content {
         Ok(Self::of_canonical(bytes))
     }
 
+    /// Takes text that is claimed to be canonical content, for a caller that only hashes or measures it. [`Self::parts`] panics
+    /// if the claim is false.
+    pub(crate) fn unparsed(bytes: &[u8]) -> Result<Self, ContentError> {
+        str::from_utf8(bytes).map_or_else(|_| Self::decode(bytes), |text| Ok(Self(text.into())))
+    }
+
     /// The content's RFC 8785 bytes, at most [`CONTENT_BYTES_MAX`].
     pub fn encode(&self) -> Vec<u8> {
         self.0.as_bytes().to_vec()

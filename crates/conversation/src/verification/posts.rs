@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use conclave_crypto::AgentId;
 
 use super::VerificationError;
-use crate::values::{PostId, PostIntent, PostIntentHash};
+use crate::values::{PostId, PostIntentHash};
 
 /// A post that a certified record carries.
 #[derive(Clone, Copy, Debug)]
@@ -25,15 +25,20 @@ pub(crate) struct SeenPosts {
 
 impl SeenPosts {
     /// Adds the post of the next record, whose hash is `intent`. Fails if its author used the id for a different post before.
-    pub(crate) fn add(&mut self, post: &PostIntent, intent: PostIntentHash) -> Result<(), VerificationError> {
-        let key = (post.author_agent_id, post.post_id);
+    pub(crate) fn add(
+        &mut self,
+        author: AgentId,
+        post_id: PostId,
+        intent: PostIntentHash,
+    ) -> Result<(), VerificationError> {
+        let key = (author, post_id);
         let ordinal = self.records;
         if self
             .posts
             .get(&key)
             .is_some_and(|earlier| earlier.intent != intent)
         {
-            return Err(VerificationError::PostIdReused(post.post_id));
+            return Err(VerificationError::PostIdReused(post_id));
         }
         self.posts.insert(key, CertifiedPost { intent, ordinal });
         self.records += 1;

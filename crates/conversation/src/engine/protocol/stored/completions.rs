@@ -4,13 +4,12 @@ use std::sync::Arc;
 
 use conclave_crypto::AgentId;
 
-use super::{corrupt, require};
+use super::{Outline, corrupt, require, unpack_action};
 use crate::engine::io::{Corruption, Delivery};
 use crate::engine::protocol::Deliveries;
-use crate::engine::protocol::authoring::Intents;
+use crate::engine::protocol::authoring::{Intents, KeyedPost};
 use crate::membership::Membership;
 use crate::store::rows::{CertifiedRecordRow, Origin};
-use crate::values::ActionCore;
 
 /// The posts of all certified records that were read so far.
 pub(crate) struct Completions {
@@ -43,17 +42,19 @@ impl Completions {
     pub(super) fn add(
         &mut self,
         row: &CertifiedRecordRow,
-        action: &ActionCore,
+        outline: &Outline,
         membership: &Arc<Membership>,
         intents: &mut Intents,
     ) -> Result<(), Corruption> {
-        let intent = action.post_intent();
-        let is_local = intent.author_agent_id == self.local_id;
+        let is_local = outline.facts.author_agent_id == self.local_id;
         let state = match &row.origin {
             Origin::Local(key) => {
                 require(row, is_local, "a certified remote post has no delivery")?;
                 self.local_posts += 1;
-                let is_unique = intents.add_key(key.clone(), intent);
+                let (post_id, version) = (outline.facts.post_id, outline.version);
+                let is_unique = key
+                    .clone()
+                    .is_none_or(|key| intents.add_keyed(key, KeyedPost { post_id, version }));
                 return require(row, is_unique, "another post of the conversation has its key");
             }
             Origin::Remote(state) => state,
@@ -63,6 +64,8 @@ impl Completions {
         let is_new = self.deliveries.insert(row.conversation_id, row.ordinal, state);
         require(row, is_new, "the token is another delivery's")?;
         if !state.acknowledged {
+            let action = unpack_action(row, membership)?;
+            let intent = action.post_intent();
             let message = self
                 .deliveries
                 .message(intent, row.ordinal, membership, self.local_id);

@@ -3,7 +3,9 @@
 use super::evidence::load_evidence;
 use super::intents::load_intents;
 use super::pages::paged;
-use super::{ChainWalk, Completions, Foundations, Trust, corrupt, load_record, require, verify_row};
+use super::{
+    ChainWalk, Completions, Foundations, Trust, corrupt, load_record, require, unpack_action, verify_row,
+};
 use crate::certificates::{EvidenceMemory, Subject};
 use crate::engine::io::limits::RETAINED_ACTIONS_MAX;
 use crate::engine::io::{Corruption, Local};
@@ -89,21 +91,24 @@ impl Loading {
         trust: &mut Trust<'_>,
     ) -> Result<Option<RecordFacts>, Corruption> {
         let membership = &self.foundations.membership;
-        let action = self.walk.step(&self.foundations, row)?;
-        completions.add(row, &action, membership, &mut self.intents)?;
-        self.chain
-            .push_record(&action, row.record_hash, row.anchor_hash, membership);
-        let facts = paged(row, &action);
+        let outline = self.walk.step(&self.foundations, row)?;
+        completions.add(row, &outline, membership, &mut self.intents)?;
+        self.chain.push_facts(&outline.facts, membership);
         if row.ordinal + (RETAINED_ACTIONS_MAX as u64) >= self.foundations.records() {
-            let unpacked = verify_row(row, action, membership, trust.memory)?;
+            let unpacked = verify_row(row, unpack_action(row, membership)?, membership, trust.memory)?;
             let progress =
                 ActionProgress::of_certificates(unpacked.record, unpacked.signatures, unpacked.votes);
             self.recent.push(progress, row.ordinal);
         } else if verifier == Verifier::Loader {
             // Nobody is about to read an old record, so its statements would only fill the cache.
-            verify_row(row, action, membership, &mut EvidenceMemory::new(0))?;
+            verify_row(
+                row,
+                unpack_action(row, membership)?,
+                membership,
+                &mut EvidenceMemory::new(0),
+            )?;
         }
-        Ok(facts)
+        Ok(paged(row, outline))
     }
 
     /// Verifies the conversation's rows outside the certified chain. `posts` are its unfinished posts.

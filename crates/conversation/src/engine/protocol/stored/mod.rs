@@ -7,6 +7,7 @@ mod intents;
 mod items;
 mod loading;
 mod mac;
+mod outline;
 mod packing;
 mod pages;
 #[cfg(any(test, feature = "test-support"))]
@@ -16,6 +17,7 @@ use std::sync::Arc;
 
 use conclave_crypto::{TrustedKeys, WireVersions};
 
+use self::outline::Outline;
 use super::durability::staged_row_of_text;
 use crate::certificates::EvidenceMemory;
 use crate::engine::io::{Corruption, Local};
@@ -25,9 +27,7 @@ use crate::store::rows::{
     StagedRecordRow,
 };
 use crate::store::{Key, Row, Snapshot};
-use crate::values::{
-    ActionCore, AnchorHash, ClosedValue, ConversationId, RecordCore, RecordHash, RouterAnchor,
-};
+use crate::values::{AnchorHash, ClosedValue, ConversationId, RecordCore, RecordHash, RouterAnchor};
 use crate::verification::{
     Position, SeenPosts, VerifiedActionCertifiedRecord, VerifiedCertifiedRecord, VerifiedRecordCore,
     VerifiedRouterAnchor,
@@ -175,28 +175,29 @@ impl ChainWalk {
         }
     }
 
-    /// Checks that a row extends the chain, and returns its action. That relies on the row's hashes, so [`verify_row`] must
-    /// accept the row too.
+    /// Checks that a row extends the chain, and returns its outline. That relies on the row's hashes, so [`verify_row`] or
+    /// the conversation's MAC must vouch for the row too.
     pub(crate) fn step(
         &mut self,
         foundations: &Foundations,
         row: &CertifiedRecordRow,
-    ) -> Result<ActionCore, Corruption> {
+    ) -> Result<Outline, Corruption> {
         require(row, row.ordinal == self.records, "a record is missing before it")?;
-        let action = unpack_action(row, &foundations.membership)?;
+        let outline = Outline::of(row, &foundations.membership)?;
         self.reach(foundations, &row.anchor_hash)
             .map_err(|problem| corrupt(row, problem))?;
         require(
             row,
-            action.previous_record_hash() == self.position.record_hash.as_ref(),
+            outline.previous == self.position.record_hash,
             "the record does not extend the one before",
         )?;
+        let facts = &outline.facts;
         self.posts
-            .add(action.post_intent(), *action.post_intent_hash())
+            .add(facts.author_agent_id, facts.post_id, facts.intent_hash)
             .map_err(|error| corrupt(row, error))?;
         self.position.record_hash = Some(row.record_hash);
         self.records += 1;
-        Ok(action)
+        Ok(outline)
     }
 
     /// Passes the records of a page. Only their anchors are checked, and the next record must extend the last of them.

@@ -8,11 +8,11 @@ use super::{corrupt, require};
 use crate::certificates::{
     CertificateRule, EvidenceMemory, SignerMap, Subject, VerifiedEvidence, rebuild_evidence, verify_evidence,
 };
-use crate::compact::{Claim, CompactError, Reader, Writer};
+use crate::compact::{Claim, CompactError, DecodeContent, Reader, Writer};
 use crate::engine::io::Corruption;
 use crate::membership::Membership;
 use crate::store::rows::{CertifiedRecordRow, PackedAction, PackedRecord, PackedStatement, StatementForm};
-use crate::values::{ActionCore, AnchorHash, ClosedValue, PostActionCore, RecordCore};
+use crate::values::{ActionCore, AnchorHash, ClosedValue, Content, PostActionCore, RecordCore};
 use crate::verification::{VerifiedAction, VerifiedCertifiedRecord, VerifiedRecordCore};
 
 /// A stored record whose hashes and certificates are verified. Its anchor and its place in the chain are not.
@@ -67,7 +67,7 @@ fn pack_post(action: &PostActionCore, membership: &Membership) -> Option<Vec<u8>
     let mut writer = Writer::new(membership);
     writer.post(action)?;
     let bytes = writer.finish();
-    (unpack_post(&bytes, action.anchor_hash, membership).ok()? == *action).then_some(bytes)
+    (unpack_post(Reader::new(&bytes, membership), action.anchor_hash).ok()? == *action).then_some(bytes)
 }
 
 /// Packs a statement that was verified against `membership`.
@@ -94,22 +94,28 @@ pub(crate) fn unpack_action(
     row: &CertifiedRecordRow,
     membership: &Membership,
 ) -> Result<ActionCore, Corruption> {
+    unpack_with(row, membership, Content::decode)
+}
+
+/// Like [`unpack_action`], with another decoder for the content of a compact post.
+pub(super) fn unpack_with(
+    row: &CertifiedRecordRow,
+    membership: &Membership,
+    decode: DecodeContent,
+) -> Result<ActionCore, Corruption> {
     match &row.packed.action {
-        PackedAction::Post(bytes) => unpack_post(bytes, row.anchor_hash, membership)
-            .map(ActionCore::from)
-            .map_err(|error| corrupt(row, error)),
+        PackedAction::Post(bytes) => {
+            unpack_post(Reader::with_decoder(bytes, membership, decode), row.anchor_hash)
+                .map(ActionCore::from)
+                .map_err(|error| corrupt(row, error))
+        }
         PackedAction::Text(text) => {
             ActionCore::decode_over(membership.history(), text).map_err(|error| corrupt(row, error))
         }
     }
 }
 
-fn unpack_post(
-    bytes: &[u8],
-    anchor_hash: AnchorHash,
-    membership: &Membership,
-) -> Result<PostActionCore, CompactError> {
-    let mut reader = Reader::new(bytes, membership);
+fn unpack_post(mut reader: Reader<'_>, anchor_hash: AnchorHash) -> Result<PostActionCore, CompactError> {
     let action = reader.post(anchor_hash)?;
     reader.finish().map(|()| action)
 }

@@ -1,14 +1,13 @@
 //! Builds and verifies *pages*. A page is a checkpoint: one row with the hashes and ids of 64 verified records, which a
 //! lazy engine reads instead of those records. Start at `verify_page`.
 
-use super::{Trust, require, unpack_action, verify_row};
+use super::{Outline, Trust, require, unpack_action, verify_row};
 use crate::engine::io::Corruption;
 use crate::engine::io::limits::RETAINED_ACTIONS_MAX;
-use crate::engine::protocol::chain::facts_of;
 use crate::membership::Membership;
 use crate::store::rows::{CertifiedRecordRow, Origin, PAGE_RECORDS, RecordFacts, RecordPageRow};
 use crate::store::{Read, Snapshot, Table};
-use crate::values::{ActionCore, ConversationId};
+use crate::values::ConversationId;
 
 /// How many pages can stand for records of a chain with this many. The last records stay whole in memory.
 pub(crate) fn old_pages(records: u64) -> u64 {
@@ -16,15 +15,15 @@ pub(crate) fn old_pages(records: u64) -> u64 {
 }
 
 /// A record as its page has it. `None` while its delivery is not acknowledged, because a load must repeat that.
-pub(super) fn paged(row: &CertifiedRecordRow, action: &ActionCore) -> Option<RecordFacts> {
+pub(super) fn paged(row: &CertifiedRecordRow, outline: Outline) -> Option<RecordFacts> {
     let key = match &row.origin {
         Origin::Local(key) => key.clone(),
         Origin::Remote(delivery) if delivery.acknowledged => None,
         Origin::Remote(_) => return None,
     };
     Some(RecordFacts {
-        send_key: key.map(|key| (key, action.post_intent().sharness_version)),
-        ..facts_of(action, row.record_hash, row.anchor_hash)
+        send_key: key.map(|key| (key, outline.version)),
+        ..outline.facts
     })
 }
 
@@ -68,11 +67,11 @@ pub(crate) fn verify_page(
     let mut records = Vec::new();
     for ordinal in first..first + PAGE_RECORDS {
         let row = record(ordinal)?;
-        let action = unpack_action(&row, membership)?;
-        let extends = action.previous_record_hash() == previous.replace(row.record_hash).as_ref();
+        let outline = Outline::of(&row, membership)?;
+        let extends = outline.previous == previous.replace(row.record_hash);
         require(&row, extends, "the record does not extend the one before")?;
-        let facts = paged(&row, &action);
-        verify_row(&row, action, membership, trust.memory)?;
+        let facts = paged(&row, outline);
+        verify_row(&row, unpack_action(&row, membership)?, membership, trust.memory)?;
         if let Some(stored) = &stored {
             require_on_page(stored, ordinal, facts.as_ref())?;
         }
