@@ -6,6 +6,7 @@ import type { ConclaveError } from "../../rules/errors.js";
 import { Deferred } from "../../rules/util/deferred.js";
 import type { Peers } from "../host/host.js";
 import type { LocalEndpoint } from "../owner/local_endpoint.js";
+import { EventBatcher } from "./event_batcher.js";
 import { parse, TABS_MAX, withVersion } from "./protocol.js";
 import { RpcClient } from "./rpc_client.js";
 import { RpcServer } from "./rpc_server.js";
@@ -51,12 +52,14 @@ export class Ownership {
       channel.postMessage(withVersion({ kind: "welcome", epoch, agent: TOO_MANY_TABS }));
       return channel.close();
     }
-    const session = this.#server.accept((message) => channel.postMessage(withVersion(message)));
+    const batcher = new EventBatcher((message) => channel.postMessage(withVersion(message)));
+    const session = this.#server.accept((message) => batcher.send(message));
     const gone = new AbortController();
     const closeSession = (): void => {
       this.#sessions.delete(tab);
       gone.abort();
       session.close();
+      batcher.flush();
       channel.close();
     };
     this.#sessions.set(tab, closeSession);
