@@ -80,7 +80,7 @@ test("a view opens at a post, loads in both directions, and returns to its end w
   assert.equal((await view.load()).unread, 0, "the pages before the shown rows are read too");
 });
 
-test("a post is read once for its view and once for its line, and touches no other view or line", async (t) => {
+test("a post is read once for both its view and its line, and touches no other view or line", async (t) => {
   const cem = await open(t, "cem");
   const busy = await open(t, "busy");
   for (const author of [await open(t, "quiet"), busy]) {
@@ -103,7 +103,7 @@ test("a post is read once for its view and once for its line, and touches no oth
     () => busyView.get().rows[2]?.entry && list.get().conversations[0].last.entry?.position === 2,
   );
   assert.deepEqual([...new Set(cem.reads.map(({ address }) => address))], [busy.address]);
-  assert.deepEqual(positionsRead(cem), [2, 2]);
+  assert.deepEqual(positionsRead(cem), [2]);
   assert.equal(quietView.get(), quietSnapshot);
   assert.equal(list.get().conversations[1], quietLine);
 });
@@ -128,8 +128,10 @@ test("a list with a limit reads only its own lines after a restart, and a longer
 });
 
 test("each post is acknowledged once, although a page marks its rows as read at every snapshot", async (t) => {
+  // More than one page of the inbox.
+  const posts = 70;
   const eve = await open(t, "eve");
-  await fill(await open(t, "fred"), eve, 8);
+  await fill(await open(t, "fred"), eve, posts);
   const { inbox } = eve;
   const acknowledged = [];
   eve.inbox = async function* recordedInbox(options) {
@@ -139,7 +141,7 @@ test("each post is acknowledged once, although a page marks its rows as read at 
   const view = conversation(eve, "agent:fred");
   const marks = [];
   t.after(view.subscribe(() => marks.push(view.markRead(), view.markRead())));
-  await until("the end of the marking", () => acknowledged.length >= 8 && view.get().unread === 0);
+  await until("the end of the marking", () => acknowledged.length >= posts && view.get().unread === 0);
   await Promise.all(marks);
-  assert.equal(acknowledged.length, 8);
+  assert.equal(acknowledged.length, posts);
 });

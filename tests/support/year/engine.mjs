@@ -3,6 +3,7 @@
 // `OPERATIONS` has the calls of `owner/local_endpoint.ts` that `app/` makes.
 
 import { LiveState } from "../../../web-client/ts/endpoint/owner/live_state.ts";
+import { INBOX_PAGE_MAX } from "../../../web-client/ts/endpoint/owner/messages.ts";
 import { ANY, listValues, readValue, writeValue } from "../../../web-client/ts/endpoint/owner/value_rows.ts";
 import { ConclaveError } from "../../../web-client/ts/rules/errors.ts";
 import { Contacts } from "./contacts.mjs";
@@ -248,6 +249,11 @@ export class Engine {
     }
   }
 
+  peekPage(from) {
+    const later = this.inbox.values().filter(({ id }) => Number(id) >= from);
+    return Array.from(later.take(INBOX_PAGE_MAX), (delivery) => this.#raw(delivery));
+  }
+
   /** Deletes values as another process would. */
   async deleteValues(prefix) {
     for (const key of this.database.keys())
@@ -291,6 +297,7 @@ export const OPERATIONS = {
     return post && { postId: post.postId, content: post.content, isCertified: !side.unfinished.has(post) };
   },
   peek: (engine, ...query) => engine.peek(...query),
+  peekPage: (engine, from) => engine.peekPage(from),
   acknowledge(engine, id) {
     if (!engine.inbox.delete(id)) throw new ConclaveError("not-found", "there is no such delivery");
     engine.emit({ kind: "acknowledgment", id });

@@ -7,6 +7,7 @@ import type { Endpoint, ExtendedEndpoint } from "../endpoint/index.js";
 import { invalidOptions } from "../rules/errors.js";
 import { Catalog } from "./conversations/catalog.js";
 import { Changes } from "./conversations/changes.js";
+import { Histories } from "./conversations/histories.js";
 import { People } from "./conversations/people.js";
 import { Unread } from "./conversations/unread.js";
 import { Views } from "./conversations/views.js";
@@ -55,9 +56,10 @@ function startParts(endpoint: Endpoint): ClientParts {
 
   const changes = new Changes();
   const catalog = new Catalog(endpoint, changes);
+  const histories = new Histories(endpoint);
   const people = new People(endpoint, directory, judge, changes);
   const unread = new Unread(endpoint, reader, changes);
-  const views = new Views({ endpoint, directory, writer, changes, catalog, people, unread, closed });
+  const views = new Views({ endpoint, directory, writer, changes, catalog, histories, people, unread, closed });
 
   void endpoint.closed.then(() => closing.abort());
   people.start();

@@ -124,14 +124,14 @@ export class Endpoint extends EndpointBase {
     this.closed = client.closed;
     this.log = client.log;
     this.limits = settings.policy.sleeps ? SLEEPER_LIMITS : LIMITS;
-    ({ now: this.now, checkedNow: this.checkedNow } = deploymentClock(client));
+    this.#events = new Events(client, this.address, host.lazy !== undefined);
+    ({ now: this.now, checkedNow: this.checkedNow } = deploymentClock(client, this.#events));
     this.userRegistry = new UserRegistry(client, connection, this.address, settings.asksAboutNewDevices === true);
     this.signatures = new Signatures(client);
     this.appRoutes = new AppRoutes(connection);
     this.conversationCache = host.lazy && new ConversationCache(client);
     this.#client = client;
     this.#files = new Files(host, settings.store, client, connection);
-    this.#events = new Events(client, this.address, host.lazy !== undefined);
     if (isPlatform(host)) watchForWaking(client);
   }
 
@@ -376,13 +376,9 @@ export class Endpoint extends EndpointBase {
     return this.#events.read(options.signal);
   }
 
-  /**
-   * Says when the backend got the posts with these hashes, in milliseconds since the epoch; 0 where this store does not know.
-   *
-   * @internal
-   */
-  arrivals(address: Address, hashes: string[]): Promise<number[]> {
-    return this.#client.call("arrivals", [address, hashes]);
+  /** @internal */
+  onEvent(listener: (event: EndpointEvent) => void): void {
+    this.#events.listen(listener);
   }
 
   /**

@@ -78,6 +78,15 @@ export abstract class EndpointBase {
   }
 
   /**
+   * Says when the backend got the posts with these hashes, in milliseconds since the epoch; 0 where this store does not know.
+   *
+   * @internal
+   */
+  arrivals(address: Address, hashes: string[]): Promise<number[]> {
+    return this.#client.call("arrivals", [address, hashes]);
+  }
+
+  /**
    * Returns the proof of a certified post: its record core, the members' complete signatures and durability votes, and
    * a file that anybody with the Registry's key can verify.
    *

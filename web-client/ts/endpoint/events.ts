@@ -16,6 +16,7 @@ import type { EndpointClient } from "./tabs/endpoint_client.js";
 export class Events {
   readonly #live = new LiveState();
   readonly #readers = new Broadcast<EndpointEvent>(MISSED);
+  readonly #listeners: ((event: EndpointEvent) => void)[] = [];
 
   /** Watches until the endpoint ends, and then ends every reader. `own` is the endpoint's agent. `isLazy` is true in a Durable Object. */
   constructor(client: EndpointClient, own: AgentAddress, isLazy: boolean) {
@@ -30,7 +31,10 @@ export class Events {
         }
         if (event.kind !== "begin" && event.kind !== "unloaded")
           logEvent(log, own, event, this.#live.latestLike(event));
-        for (const change of this.#live.take(event)) this.#readers.publish(change);
+        for (const change of this.#live.take(event)) {
+          for (const listener of this.#listeners) listener(change);
+          this.#readers.publish(change);
+        }
       }
     }, log.levels);
     void client.closed.then((failure) => {
@@ -44,6 +48,12 @@ export class Events {
   /** Returns a reader whose first events describe the current state. */
   read(signal: AbortSignal | undefined): AsyncReader<EndpointEvent> {
     return this.#readers.subscribe(this.#live.current(), signal);
+  }
+
+  /** Like `read`, but calls `listener` in the same step in which `state` changes. It must not throw. */
+  listen(listener: (event: EndpointEvent) => void): void {
+    for (const event of this.#live.current()) listener(event);
+    this.#listeners.push(listener);
   }
 
   state(): EndpointState {

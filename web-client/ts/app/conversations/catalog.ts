@@ -82,7 +82,7 @@ export class Catalog {
     };
     this.#listing = after;
     this.#phase = "current";
-    if (before !== undefined) this.#changes.report((address) => differs(before, after, address));
+    if (before !== undefined) this.#changes.report((address) => differs(before, after, address), "history");
     return after;
   }
 }

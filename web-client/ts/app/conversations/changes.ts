@@ -16,16 +16,24 @@ export function only(changed: Address): Affected {
   return (address) => address === changed;
 }
 
+/**
+ * - `history`: the certified posts and their deliveries may have changed, so both must be read from the store again.
+ * - `status`: only something else has changed, such as an uncertified post, a member or what is unread.
+ */
+export type Extent = "history" | "status";
+
+type Watcher = (affected: Affected, extent: Extent) => void;
+
 export class Changes {
-  readonly #watchers = new Set<(affected: Affected) => void>();
+  readonly #watchers = new Set<Watcher>();
 
   /** Returns the function that stops it. */
-  watch(watcher: (affected: Affected) => void): () => void {
+  watch(watcher: Watcher): () => void {
     this.#watchers.add(watcher);
     return () => void this.#watchers.delete(watcher);
   }
 
-  report(affected: Affected): void {
-    for (const watcher of this.#watchers) watcher(affected);
+  report(affected: Affected, extent: Extent = "status"): void {
+    for (const watcher of this.#watchers) watcher(affected, extent);
   }
 }

@@ -10,14 +10,24 @@ import { LATEST, latestKey } from "../../rules/view_keys.js";
 import type { Listing } from "./catalog.js";
 import type { Affected } from "./changes.js";
 import { addressesOf } from "./rules/address.js";
-import { hasOnlySignals, lastOf, type Latest, latestAfter, sortingTime } from "./rules/list.js";
+import {
+  decidesLast,
+  hasOnlySignals,
+  isReproducible,
+  lastOf,
+  type Latest,
+  latestAfter,
+  sortingTime,
+} from "./rules/list.js";
 import { isOwn, partyOfMember } from "./rules/membership.js";
 import type { ConversationSummary, Row } from "./rules/types.js";
 import type { Services } from "./services.js";
 import { type Reading, Timeline } from "./timeline.js";
 
-/** How many posts are read to find the last one that is no signal, which is a post between programs. */
+/** How many posts are read if the last one is hidden, or a signal, which is a post between programs. */
 const LAST_POSTS = 4;
+/** How many lines are read at once. The store takes calls in order, so more would delay the open conversation. */
+const READ_AHEAD = 4;
 
 export class Lines {
   readonly #services: Services;
@@ -33,8 +43,8 @@ export class Lines {
     for (const [address, line] of this.#lines) if (affected(address)) line.invalidate();
   }
 
-  /** Yields the summaries in their order. Each is read only when the caller asks for it. */
-  async *read(): AsyncGenerator<ConversationSummary, undefined> {
+  /** Yields the summaries in their order. It reads none beyond the first `limit`. */
+  async *read(limit: number): AsyncGenerator<ConversationSummary, undefined> {
     const listing = await this.#services.catalog.get();
     const timed: { line: Line; time: number }[] = [];
     const lines = await this.#linesOf(listing);
@@ -43,10 +53,17 @@ export class Lines {
       timed.push({ line, time: sortingTime(await line.latest(), listing.invitations.has(line.address)) });
     });
     timed.sort((one, other) => other.time - one.time || (one.line.address < other.line.address ? -1 : 1));
-    for (const { line } of timed) {
+    const sorted = timed.map(({ line }) => line);
+    let wanted = limit;
+    for (const [at, line] of sorted.entries()) {
+      for (const ahead of sorted.slice(at, at + Math.min(READ_AHEAD, wanted))) void ahead.summary();
       const summary = await line.summary();
-      if (summary !== undefined) yield summary;
+      if (summary === undefined) continue;
+      yield summary;
+      if ((wanted -= 1) < 1) break;
     }
+    // Every start reads the first line anyway. So the posts of a conversation that stays on top cost no write.
+    for (const line of sorted.slice(1)) await line.storePosition();
   }
 
   /** Adds the lines of new conversations, and drops those of forgotten ones. */
@@ -72,10 +89,13 @@ export class Lines {
 class Line {
   readonly address: Address;
   readonly #services: Services;
-  readonly #timeline: Timeline;
+  readonly #lastPost: Timeline;
+  readonly #lastPosts: Timeline;
   readonly #reads = new CoalescingTask(() => this.#read());
   /** The line's position in the list. */
   #latest: Latest | undefined;
+  /** Computes the value to store from the stored one; `undefined` while that is current. */
+  #unstored: ((before: Latest | undefined) => Latest) | undefined;
   /**
    * - `placed`: the stored position is current, and the history has not been read.
    * - `stale`: the conversation has changed, or the last read has failed.
@@ -86,7 +106,8 @@ class Line {
   constructor(services: Services, address: Address, latest: Latest | undefined) {
     this.address = address;
     this.#services = services;
-    this.#timeline = new Timeline(services, address, LAST_POSTS);
+    this.#lastPost = new Timeline(services, address, 1);
+    this.#lastPosts = new Timeline(services, address, LAST_POSTS);
     this.#latest = latest;
   }
 
@@ -115,8 +136,9 @@ class Line {
     const { invitations, blocked } = await catalog.get();
     if (await people.isBlocked(address, blocked)) return undefined;
     // One damaged history must not hide the other conversations. Its own view reports the error.
-    const reading = await this.#timeline
+    const reading = await this.#lastPost
       .read("newest")
+      .then((short) => (decidesLast(short) ? short : this.#lastPosts.read("newest")))
       .catch(endpoint.log.onFailure("reading a conversation", { conversation: address }));
     // Estimate: it only chooses what is shown.
     const last = reading && lastOf(reading.rows, endpoint.now());
@@ -133,7 +155,7 @@ class Line {
     };
   }
 
-  /** Computes the line's position, and stores it if it has changed. */
+  /** Computes the line's position, and stores it at once if a later start could not compute it again. */
   async #place({ rows, total }: Reading, last: Row | undefined): Promise<void> {
     const { endpoint } = this.#services;
     // Estimate: it only orders the list, which must not wait for the deployment.
@@ -141,13 +163,25 @@ class Line {
     const latest = after(this.#latest);
     const isChanged = latest.hash !== (this.#latest?.hash ?? null) || latest.posts !== (this.#latest?.posts ?? 0);
     this.#latest = latest;
-    // The conversation may have been forgotten, or its user erased, while it was read.
-    const isGone = rows.length === 0 || this.#services.directory.isOfErased(this.address);
-    if (!isChanged || isGone || endpoint.state.connection.isReadOnly) return;
+    // The conversation may have been forgotten while it was read.
+    if (rows.length === 0) this.#unstored = undefined;
+    else if (isChanged) this.#unstored = after;
+    if (!isReproducible(latest, last)) await this.storePosition();
+  }
+
+  /** Stores the line's position if it has changed. It never rejects. */
+  async storePosition(): Promise<void> {
+    const after = this.#unstored;
+    // A stale line may have been forgotten, and its next read will tell.
+    if (after === undefined || this.#state === "stale") return;
+    const { endpoint, directory } = this.#services;
+    const latest = this.#latest;
+    this.#unstored = undefined;
+    if (directory.isOfErased(this.address) || endpoint.state.connection.isReadOnly) return;
     // Another tab may have had the post first.
     const stored = await endpoint.values
       .update<Latest>(latestKey(this.address), after)
       .catch(endpoint.log.onFailure("storing the order of the list"));
-    this.#latest = stored ?? latest;
+    if (this.#latest === latest) this.#latest = stored ?? latest;
   }
 }

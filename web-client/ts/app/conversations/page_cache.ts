@@ -4,6 +4,7 @@
  */
 import { type Endpoint, HISTORY_PAGE_MAX } from "../../endpoint/index.js";
 import type { Address, HistoryEntry } from "../../rules/types.js";
+import type { Excerpt, Histories } from "./histories.js";
 import { type Move, moved, type Window } from "./rules/window.js";
 
 /** A read from this position returns no post, but the length of the history. */
@@ -13,11 +14,7 @@ const PAST_THE_END = 2 ** 32 - 1;
 const PAGES_BEHIND_MAX = 10;
 
 /** The loaded part of a history. */
-export interface Page {
-  /** Consecutive posts. */
-  readonly entries: readonly HistoryEntry[];
-  /** The length of the history. */
-  readonly total: number;
+export interface Page extends Excerpt {
   readonly window: Window;
 }
 
@@ -26,29 +23,39 @@ export async function lengthOf(endpoint: Endpoint, address: Address): Promise<nu
   return (await endpoint.history(address, { after: PAST_THE_END })).total;
 }
 
+/** Continues `entries` with the later posts of `added`, unless that would leave a gap. */
+function joined(entries: readonly HistoryEntry[], added: readonly HistoryEntry[]): readonly HistoryEntry[] {
+  const last = entries.at(-1);
+  if (last === undefined) return added;
+  const next = added.findIndex(({ position }) => position === last.position + 1);
+  return next < 0 ? entries : [...entries, ...added.slice(next)];
+}
+
 export class PageCache {
-  readonly #endpoint: Endpoint;
+  readonly #histories: Histories;
   readonly #address: Address;
   readonly #pageSize: number;
   #page: Page | undefined;
 
-  constructor(endpoint: Endpoint, address: Address, pageSize: number) {
-    this.#endpoint = endpoint;
+  constructor(histories: Histories, address: Address, pageSize: number) {
+    this.#histories = histories;
     this.#address = address;
     this.#pageSize = pageSize;
   }
 
-  /** Moves the window, and returns its posts. Make one call at a time. */
-  async read(move: Move): Promise<Page> {
+  /** Moves the window, and returns its posts. The history has at least `listed` posts. Make one call at a time. */
+  async read(move: Move, listed: number): Promise<Page> {
     const followed = this.#page?.window.end === Infinity ? this.#page.total : undefined;
-    // One call brings the length and, in the usual case, the one new post.
-    const { entries: added, total } = await this.#readPage(followed ?? PAST_THE_END, this.#pageSize);
+    const opensAtEnd = this.#page === undefined && typeof move === "string";
+    // One call brings the length and, in the usual case, all posts that are missing.
+    const after = followed ?? (opensAtEnd ? Math.max(listed - this.#pageSize, 0) : PAST_THE_END);
+    const { entries: added, total } = await this.#histories.latest(this.#address, after, this.#pageSize);
     const isFarBehind = total - (followed ?? total) > PAGES_BEHIND_MAX * this.#pageSize;
     // Only `Endpoint.forget` makes a history shorter.
     const before = isFarBehind || total < (this.#page?.total ?? 0) ? undefined : this.#page;
     const window = moved(before?.window, move, total, this.#pageSize);
     const end = Math.min(window.end, total);
-    const cached = [...(before?.entries ?? []), ...added];
+    const cached = joined(before?.entries ?? [], added);
     const kept = cached.filter(({ position }) => position >= window.start && position < end);
     const first = kept[0]?.position ?? end;
     const older = await this.#readRange(window.start, first);
@@ -59,15 +66,10 @@ export class PageCache {
 
   async #readRange(start: number, end: number): Promise<HistoryEntry[]> {
     const entries: HistoryEntry[] = [];
-    for (let after = start; after < end; after += HISTORY_PAGE_MAX)
-      entries.push(...(await this.#readPage(after, Math.min(end - after, HISTORY_PAGE_MAX))).entries);
+    for (let after = start; after < end; after += HISTORY_PAGE_MAX) {
+      const page = await this.#histories.read(this.#address, after, Math.min(end - after, HISTORY_PAGE_MAX));
+      entries.push(...page.entries);
+    }
     return entries;
-  }
-
-  async #readPage(after: number, limit: number) {
-    const page = await this.#endpoint.history(this.#address, { after, limit });
-    // The endpoint keeps only so many cursors for further pages. An unreleased one would push out one of the app's own.
-    if (page.next !== undefined) this.#endpoint.releaseHistory(page.next);
-    return page;
   }
 }

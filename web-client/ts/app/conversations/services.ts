@@ -9,6 +9,7 @@ import type { PostWriter } from "../posts/writer.js";
 import type { Directory } from "../users/directory.js";
 import type { Catalog } from "./catalog.js";
 import type { Changes } from "./changes.js";
+import type { Histories } from "./histories.js";
 import type { People } from "./people.js";
 import type { Unread } from "./unread.js";
 
@@ -21,6 +22,8 @@ export interface Services {
   readonly changes: Changes;
   /** The endpoint's conversations, invitations and blocks. */
   readonly catalog: Catalog;
+  /** The latest reads of the histories. */
+  readonly histories: Histories;
   /** Whose device each member is, and its state. */
   readonly people: People;
   readonly unread: Unread;

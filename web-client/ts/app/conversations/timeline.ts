@@ -40,17 +40,18 @@ export class Timeline {
   constructor(services: Services, address: Address, pageSize: number) {
     this.#services = services;
     this.#address = address;
-    this.#pages = new PageCache(services.endpoint, address, pageSize);
+    this.#pages = new PageCache(services.histories, address, pageSize);
   }
 
   /** Make one call at a time. */
   async read(move: Move): Promise<Reading> {
-    const { endpoint, people } = this.#services;
+    const { endpoint, catalog, people } = this.#services;
     const address = this.#address;
+    const listed = (await catalog.get()).posts.get(address) ?? 0;
     // In this order, a post that is certified meanwhile is found twice, and not lost.
     const pending = endpoint.state.posts.filter((post) => post.address === address);
-    const marks = await this.#services.unread.marksOf(address);
-    const { entries, total, window } = await this.#pages.read(move);
+    const marks = await this.#services.unread.marksOf(address, pending.length > 0);
+    const { entries, total, window } = await this.#pages.read(move, listed);
     const hasNewer = window.end < total;
     const members = await people.membersOf(address);
     // A device may be accepted during this read. Its rows and their unread count must appear in the same snapshot.
@@ -75,10 +76,10 @@ export class Timeline {
   }
 
   async #arrivalsOf(posts: readonly ShownPost[]): Promise<ReadonlyMap<string, number>> {
-    const { endpoint } = this.#services;
+    const { endpoint, histories } = this.#services;
     const hashes = posts.flatMap(({ author, hash }) => (author === endpoint.address ? [] : hash));
     const missing = hashes.filter((hash) => !this.#arrivals.has(hash));
-    const times = missing.length > 0 ? await endpoint.arrivals(this.#address, missing) : [];
+    const times = missing.length > 0 ? await histories.arrivals(this.#address, missing) : [];
     const read = new Map(missing.map((hash, index) => [hash, times[index]]));
     this.#arrivals = new Map(hashes.map((hash) => [hash, read.get(hash) ?? this.#arrivals.get(hash) ?? 0]));
     return this.#arrivals;

@@ -3,24 +3,31 @@
  * share, and this file keeps an index of the other deliveries by conversation.
  *
  * A person can also read a post before it is certified, when it has no delivery yet. The hashes of such posts are stored, and their
- * deliveries are acknowledged when they arrive.
+ * deliveries are acknowledged when they arrive. An open page reads nearly every post that early, so `see` first waits for the delivery.
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import { readContent } from "../../rules/content/read.js";
 import type { EndpointEvent } from "../../rules/events.js";
 import type { Address } from "../../rules/types.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
+import { Deferred } from "../../rules/util/deferred.js";
+import { inParallel } from "../../rules/util/in_parallel.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
+import { PromiseCache } from "../../rules/util/promise_cache.js";
 import { SEEN, seenKey } from "../../rules/view_keys.js";
 import type { InboxCursor, PostReader } from "../posts/reader.js";
 import { kindOf } from "../users/rules/judgement.js";
-import { type Changes, only } from "./changes.js";
+import { ALL, type Changes, only } from "./changes.js";
 import type { Arrival, ReadMarks } from "./rules/unread.js";
 
 /** The most hashes that are stored for one conversation. */
 const SEEN_MAX = 2_048;
 /** The newest hashes are always kept, because another tab may know of posts that this one does not. */
 const SEEN_KEPT = 8;
+/** For how many conversations the stored hashes are cached. */
+const SEEN_CACHED = 32;
+/** How long a read post that is being certified may take before its hash is stored. */
+const CERTIFYING_MS = 1_000;
 
 /** A delivery without its content. */
 export interface Unacknowledged extends Arrival {
@@ -34,9 +41,14 @@ export class Unread {
   readonly #reader: PostReader;
   readonly #changes: Changes;
   readonly #reads = new CoalescingTask(() => this.#readInbox());
-  /** Each acknowledgment causes a read, and a read may acknowledge. Side by side, those loops would repeat each other's calls. */
-  readonly #acknowledgments = new KeyedQueue<Address>();
+  /** Each write causes a read, and a read may acknowledge. Side by side, the writes of a conversation would repeat each other's calls. */
+  readonly #writes = new KeyedQueue<Address>();
+  readonly #seen = new PromiseCache<Address, ReadonlySet<string>>(SEEN_CACHED);
+  /** The hashes of each running call of `see`. They count as read in this tab already. */
+  readonly #seeing = new Set<readonly string[]>();
   #index: InboxIndex;
+  /** The read of the inbox since which no post was certified. */
+  #latestRead: Promise<InboxIndex> | undefined;
 
   constructor(endpoint: Endpoint, reader: PostReader, changes: Changes) {
     this.#endpoint = endpoint;
@@ -47,45 +59,88 @@ export class Unread {
 
   take(event: EndpointEvent): void {
     if (event.kind === "acknowledgment") this.#remove(event.id);
-    if (event.kind === "value" && event.key.startsWith(SEEN))
-      this.#changes.report((address) => seenKey(address) === event.key);
-    if (event.kind === "missed") this.#index = new InboxIndex(this.#reader.cursor());
+    if (event.kind === "value" && event.key.startsWith(SEEN)) {
+      const affected = (address: Address): boolean => seenKey(address) === event.key;
+      this.#seen.invalidate(affected);
+      this.#changes.report(affected);
+    }
+    if (event.kind === "missed") {
+      this.#seen.invalidate(ALL);
+      this.#index = new InboxIndex(this.#reader.cursor());
+    }
   }
 
-  /** Reads the deliveries that have arrived since the last call, and returns those of one conversation. */
-  async marksOf(address: Address): Promise<ReadMarks<Unacknowledged>> {
-    const index = await this.#reads.run();
-    const deliveries = index.of(address);
+  /** The inbox may have new deliveries. */
+  invalidate(): void {
+    this.#latestRead = undefined;
+  }
+
+  /** Returns the marks of one conversation. `hasPending` says whether it has uncertified posts. */
+  async marksOf(address: Address, hasPending: boolean): Promise<ReadMarks<Unacknowledged>> {
+    // First, because a call of `see` may end while this waits.
+    const seeing = [...this.#seeing].flat();
+    const deliveries = (await this.#currentIndex()).of(address);
+    if (deliveries.length === 0 && !hasPending) return { deliveries, seen: new Set() };
     const { state, conversationCache, log } = this.#endpoint;
     const seen = await this.#seenIn(address);
     const isDue = deliveries.some(({ hash }) => seen.has(hash));
     // If this fails, the next read tries again. In a Durable Object, which alone has a `conversationCache`, only the `Server` acknowledges.
     if (isDue && !state.connection.isReadOnly && conversationCache === undefined)
-      this.#acknowledgments
-        .join(address, () => this.#acknowledgeSeen(address))
-        .catch(log.onFailure("acknowledging posts"));
-    return { deliveries, seen };
+      this.#writes.join(address, () => this.#acknowledgeSeen(address)).catch(log.onFailure("acknowledging posts"));
+    return { deliveries, seen: new Set([...seen, ...seeing]) };
   }
 
   acknowledge(address: Address, deliveries: readonly Unacknowledged[]): Promise<void> {
-    return this.#acknowledgments.run(address, () => this.#acknowledge(deliveries));
+    return this.#writes.run(address, () => this.#acknowledge(deliveries));
   }
 
   /** Marks posts as read that may not be certified yet. */
   async see(address: Address, hashes: readonly string[]): Promise<void> {
     if (hashes.length === 0) return;
-    const pending = this.#endpoint.state.posts.filter((post) => post.address === address);
-    const index = await this.#reads.run();
-    const open = new Set([...pending, ...index.of(address)].map(({ hash }) => hash));
-    await this.#endpoint.values.update<string[]>(seenKey(address), (seen = []) => {
-      const needed = seen.filter((hash, at) => open.has(hash) || at >= seen.length - SEEN_KEPT);
-      return [...new Set([...needed, ...hashes])].slice(-SEEN_MAX);
-    });
+    this.#seeing.add(hashes);
     this.#changes.report(only(address));
+    try {
+      await this.#whileCertifying(new Set(hashes));
+      await this.#writes.run(address, () => this.#storeSeen(address, new Set(hashes)));
+    } catch (thrown) {
+      this.#changes.report(only(address));
+      throw thrown;
+    } finally {
+      this.#seeing.delete(hashes);
+    }
   }
 
-  async #seenIn(address: Address): Promise<ReadonlySet<string>> {
-    return new Set(await this.#endpoint.values.get<string[]>(seenKey(address)));
+  /** Waits while the members sign or store one of these posts, but not for an author who is away. */
+  async #whileCertifying(hashes: ReadonlySet<string>): Promise<void> {
+    const endpoint = this.#endpoint;
+    const isCertifying = (): boolean =>
+      endpoint.state.posts.some(({ hash, stage }) => stage !== "sent" && hashes.has(hash));
+    if (!isCertifying()) return;
+    const { promise, resolve } = new Deferred();
+    const cancelTimer = endpoint.clock.startTimer(resolve, CERTIFYING_MS);
+    const stopWatching = this.#changes.watch(() => isCertifying() || resolve());
+    await promise;
+    cancelTimer();
+    stopWatching();
+  }
+
+  /** Acknowledges the posts that have a delivery by now, and stores the hashes of the others. */
+  async #storeSeen(address: Address, hashes: ReadonlySet<string>): Promise<void> {
+    const pending = this.#endpoint.state.posts.filter((post) => post.address === address);
+    const deliveries = (await this.#currentIndex()).of(address);
+    const isRead = ({ hash }: { readonly hash: string }): boolean => hashes.has(hash);
+    const announced = pending.filter(isRead).map(({ hash }) => hash);
+    const open = new Set([...pending, ...deliveries].map(({ hash }) => hash));
+    if (announced.length > 0)
+      await this.#endpoint.values.update<string[]>(seenKey(address), (seen = []) => {
+        const needed = seen.filter((hash, at) => open.has(hash) || at >= seen.length - SEEN_KEPT);
+        return [...new Set([...needed, ...announced])].slice(-SEEN_MAX);
+      });
+    await this.#acknowledge(deliveries.filter(isRead));
+  }
+
+  #seenIn(address: Address): Promise<ReadonlySet<string>> {
+    return this.#seen.get(address, async () => new Set(await this.#endpoint.values.get<string[]>(seenKey(address))));
   }
 
   async #acknowledgeSeen(address: Address): Promise<void> {
@@ -93,16 +148,16 @@ export class Unread {
     await this.#acknowledge(this.#index.of(address).filter(({ hash }) => seen.has(hash)));
   }
 
-  /** One by one, because a tab may have only so many calls open. */
+  /** Those that reach the engine together share a commit. */
   async #acknowledge(deliveries: readonly Unacknowledged[]): Promise<void> {
     if (deliveries.length === 0) return;
     // After missed events the index is empty until it is read again.
-    const index = await this.#reads.run();
-    for (const { id, acknowledge } of deliveries) {
-      if (!index.has(id)) continue;
+    const index = await this.#currentIndex();
+    await inParallel(deliveries.values(), async ({ id, acknowledge }) => {
+      if (!index.has(id)) return;
       await this.#reader.acknowledge({ acknowledge });
       this.#remove(id);
-    }
+    });
   }
 
   #remove(id: string): void {
@@ -110,24 +165,45 @@ export class Unread {
     if (address !== undefined) this.#changes.report(only(address));
   }
 
+  #currentIndex(): Promise<InboxIndex> {
+    if (this.#latestRead === undefined) {
+      this.#latestRead = this.#reads.run();
+      // Expected: the error that the caller gets.
+      this.#latestRead.catch(() => this.invalidate());
+    }
+    return this.#latestRead;
+  }
+
   async #readInbox(): Promise<InboxIndex> {
     const index = this.#index;
-    for await (const { id, message, acknowledge } of index.cursor.read()) {
-      const { address, author, hash, content } = message;
-      index.add({ id, address, author, hash, kind: kindOf(readContent(content)), acknowledge });
-    }
+    await index.read();
     return index;
   }
 }
 
 /** The deliveries that have been read from the inbox. */
 class InboxIndex {
-  readonly cursor: InboxCursor;
+  readonly #cursor: InboxCursor;
   readonly #byAddress = new Map<Address, Map<string, Unacknowledged>>();
   readonly #addresses = new Map<string, Address>();
+  /** The ids that were removed during the running read, whose page may still have them. */
+  #removed: Set<string> | undefined;
 
   constructor(cursor: InboxCursor) {
-    this.cursor = cursor;
+    this.#cursor = cursor;
+  }
+
+  /** Adds the deliveries that have arrived since the last call. Make one call at a time. */
+  async read(): Promise<void> {
+    const removed = (this.#removed = new Set());
+    try {
+      for await (const { id, message, acknowledge } of this.#cursor.read({ inPages: true })) {
+        const { address, author, hash, content } = message;
+        if (!removed.has(id)) this.#add({ id, address, author, hash, kind: kindOf(readContent(content)), acknowledge });
+      }
+    } finally {
+      this.#removed = undefined;
+    }
   }
 
   has(id: string): boolean {
@@ -138,7 +214,7 @@ class InboxIndex {
     return [...(this.#byAddress.get(address)?.values() ?? [])];
   }
 
-  add(delivery: Unacknowledged): void {
+  #add(delivery: Unacknowledged): void {
     const { id, address } = delivery;
     this.#byAddress.set(address, (this.#byAddress.get(address) ?? new Map()).set(id, delivery));
     this.#addresses.set(id, address);
@@ -148,6 +224,7 @@ class InboxIndex {
   remove(id: string): Address | undefined {
     const address = this.#addresses.get(id);
     this.#addresses.delete(id);
+    this.#removed?.add(id);
     if (address !== undefined) this.#byAddress.get(address)?.delete(id);
     return address;
   }

@@ -102,8 +102,8 @@ export class View implements ConversationView {
     const read = new Set((Array.isArray(shown) ? shown : this.#shown).map(({ hash }: Row) => hash));
     if (this.#reading === undefined || read.size === 0) return;
     const { see, acknowledge } = marksFor(read, this.#reading);
-    await this.#services.unread.see(this.address, see);
-    await this.#services.unread.acknowledge(this.address, acknowledge);
+    const { unread } = this.#services;
+    await Promise.all([unread.see(this.address, see), unread.acknowledge(this.address, acknowledge)]);
   }
 
   async loadOlder(): Promise<void> {
@@ -170,9 +170,10 @@ export class View implements ConversationView {
   }
 
   async #load(move?: Move): Promise<ConversationSnapshot> {
+    const isScroll = move === "older" || move === "newer";
     // Scrolling does not cancel a jump that waits for its read.
-    if (move !== undefined && (this.#move === "stay" || (move !== "older" && move !== "newer"))) this.#move = move;
-    await this.#services.catalog.refresh();
+    if (move !== undefined && (this.#move === "stay" || !isScroll)) this.#move = move;
+    if (!isScroll) await this.#services.catalog.refresh();
     // Expected: the error that the snapshot has now.
     return this.#live.load().catch(() => this.#live.get());
   }

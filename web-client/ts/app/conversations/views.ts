@@ -54,9 +54,15 @@ export class Views {
 
   /** Follows the endpoint's events until it ends. */
   start(): void {
-    // Before any list's watcher, so that a list never reads a line that is out of date.
-    this.#services.changes.watch((affected) => this.#lines.invalidate(affected));
-    void this.#follow();
+    const { endpoint, changes, histories, unread } = this.#services;
+    changes.watch((affected, extent) => {
+      this.#lines.invalidate(affected);
+      if (extent !== "history") return;
+      histories.invalidate(affected);
+      unread.invalidate();
+    });
+    // A certified post leaves `Endpoint.state` at once. If the cached history outlived that, a read would find the post in neither.
+    endpoint.onEvent((event) => this.#take(event));
   }
 
   list(limit: number): Live<ConversationsSnapshot> {
@@ -81,15 +87,14 @@ export class Views {
     return view;
   }
 
-  async #follow(): Promise<void> {
-    const { endpoint, catalog, people, unread, changes } = this.#services;
-    for await (const event of endpoint.events()) {
-      catalog.take(event);
-      people.take(event);
-      unread.take(event);
-      const affected = affectedBy(event);
-      if (affected !== undefined) changes.report(affected);
-    }
+  #take(event: EndpointEvent): void {
+    const { catalog, people, unread, changes } = this.#services;
+    catalog.take(event);
+    people.take(event);
+    unread.take(event);
+    const affected = affectedBy(event);
+    const isProgress = event.kind === "post" && event.stage !== "certified";
+    if (affected !== undefined) changes.report(affected, isProgress ? "status" : "history");
   }
 
   #createList(limit: number): Live<ConversationsSnapshot> {
@@ -101,8 +106,8 @@ export class Views {
     });
     const read = async (): Promise<ConversationsSnapshot> => {
       const summaries: ConversationSummary[] = [];
-      for await (const summary of this.#lines.read()) {
-        if (summaries.push(summary) >= limit) break;
+      for await (const summary of this.#lines.read(limit)) {
+        summaries.push(summary);
         if (summaries.length === FIRST_LINES && list.get().isLoading) list.set(loaded(summaries));
       }
       return loaded(summaries);

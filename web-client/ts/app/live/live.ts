@@ -24,9 +24,11 @@ export interface Live<T extends LoadState> {
   load(): Promise<T>;
 }
 
+type Fields = Record<string, unknown>;
+
 /** The field by which an item of a list is found again after it has moved. */
 function identityOf(item: unknown): unknown {
-  const { key, address, id } = Object(item) as Record<string, unknown>;
+  const { key, address, id } = Object(item) as Fields;
   return id ?? key ?? address;
 }
 
@@ -36,19 +38,36 @@ function identityOf(item: unknown): unknown {
  * @internal
  */
 export function keepUnchanged<T>(previous: unknown, next: T): T {
-  const isArray = Array.isArray(next);
-  if (previous === next || tagOf(previous) !== tagOf(next) || !(isArray || tagOf(next) === "Object")) return next;
-  const before = Object.entries(previous as object);
-  const fields = Object.entries(next as object);
-  const nameOf = ([name, value]: [string, unknown]): unknown => (isArray ? identityOf(value) : undefined) ?? name;
-  const earlier = new Map(before.map((field) => [nameOf(field), field[1]]));
-  const kept = fields.map((field) => [field[0], keepUnchanged(earlier.get(nameOf(field)), field[1])] as const);
-  const equals = (other: typeof fields): boolean =>
-    other.length === kept.length &&
-    kept.every(([name, value], at) => other[at]?.[0] === name && other[at]?.[1] === value);
-  if (equals(before)) return previous as T;
-  if (equals(fields)) return next;
-  return (isArray ? kept.map(([, value]) => value) : Object.fromEntries(kept)) as T;
+  if (previous === next || typeof next !== "object") return next;
+  if (Array.isArray(previous) && Array.isArray(next)) return keepItems(previous, next) as T;
+  const arePlain = tagOf(previous) === "Object" && tagOf(next) === "Object";
+  return arePlain ? (keepFields(previous as Fields, next as Fields) as T) : next;
+}
+
+function keepItems(previous: readonly unknown[], next: readonly unknown[]): readonly unknown[] {
+  const earlier = new Map(previous.map((item, at) => [identityOf(item) ?? at, item]));
+  const kept = next.map((item, at) => keepUnchanged(earlier.get(identityOf(item) ?? at), item));
+  const equals = (other: readonly unknown[]): boolean =>
+    other.length === kept.length && kept.every((item, at) => other[at] === item);
+  return [previous, next].find(equals) ?? kept;
+}
+
+/** It runs for every row at every change, so it copies nothing unless a field needs that. */
+function keepFields(previous: Fields, next: Fields): Fields {
+  const earlierNames = Object.keys(previous);
+  const names = Object.keys(next);
+  let isSame = names.length === earlierNames.length;
+  let kept = next;
+  for (const [at, name] of names.entries()) {
+    const earlier = earlierNames[at] === name || Object.hasOwn(previous, name) ? previous[name] : undefined;
+    const value = keepUnchanged(earlier, next[name]);
+    isSame &&= earlierNames[at] === name && value === earlier;
+    if (value === next[name]) continue;
+    // The copy has every name as its own, so even `__proto__` is set like any other.
+    if (kept === next) kept = { ...next };
+    kept[name] = value;
+  }
+  return isSame ? previous : kept;
 }
 
 /** How a {@link LiveValue} gets its snapshots. */

@@ -15,6 +15,12 @@ export interface CursorOptions {
   readonly authors?: readonly AgentAddress[];
   /** Waits for new deliveries after the last one. By default the iteration ends there. */
   readonly follow?: boolean;
+  /**
+   * See `InboxOptions.inPages`.
+   *
+   * @internal
+   */
+  readonly inPages?: boolean;
   /** Ends the iteration. */
   readonly signal?: AbortSignal;
 }

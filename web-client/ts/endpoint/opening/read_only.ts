@@ -35,6 +35,7 @@ const READS: readonly Operation[] = [
   "isSigned",
   "listValues",
   "peek",
+  "peekPage",
   "principal",
   "readState",
   "readValue",

@@ -15,7 +15,7 @@ import type { Host } from "../host/host.js";
 import type { SeedVault } from "../host/keys/seed_vault.js";
 import { loadStoreCore } from "../host/store_core.js";
 import { sleep } from "../time/timer.js";
-import { OWNER_ENDED, type RawDelivery, type Watcher } from "./messages.js";
+import { INBOX_PAGE_MAX, OWNER_ENDED, type RawDelivery, type Watcher } from "./messages.js";
 import { BEGIN } from "./live_state.js";
 import type { Connection } from "../transport/connection.js";
 import { abortable, linkedController, whenAborted } from "../../rules/util/abort.js";
@@ -124,6 +124,7 @@ export const OPERATIONS = {
   peek: operation([Number, flag, strings], (context, from, waits, authors) =>
     waits ? awaitDelivery(context, from, authors) : context.handle.peek(from, authors),
   ),
+  peekPage: operation([Number], peekPage),
   agents: operation([String], ({ connection, signal }, after) => listAgents(connection, after, signal)),
   userId: operation([String], ({ connection, signal }, agent) => askForUserId(connection, agent, signal)),
   reportedOpen: operation([], ({ openedReports }) => openedReports?.latest() ?? []),
@@ -346,6 +347,19 @@ export class LocalEndpoint {
     const run = OPERATIONS[name as Operation] as (context: Context, args: readonly unknown[]) => unknown;
     return run({ ...this.#parts, signal }, args);
   }
+}
+
+/** The oldest unacknowledged deliveries from this sequence on. */
+function peekPage({ handle }: Context, from: number): RawDelivery[] {
+  const page: RawDelivery[] = [];
+  while (page.length < INBOX_PAGE_MAX) {
+    const delivery = handle.peek(from, []);
+    if (delivery === undefined) break;
+    page.push(delivery);
+    const [, , , sequence] = delivery;
+    from = Number(sequence) + 1;
+  }
+  return page;
 }
 
 /** Returns `undefined` if the signal aborts first. */

@@ -16,6 +16,9 @@ export type RawDelivery = readonly [
   hash: string,
 ];
 
+/** The most deliveries in one answer. Fewer are the last. */
+export const INBOX_PAGE_MAX = 64;
+
 /** A post's event as the module reports it: its content is JSON. */
 export type RawPostEvent = Omit<PostEvent, "content"> & { readonly content: string };
 

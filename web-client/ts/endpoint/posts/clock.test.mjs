@@ -13,12 +13,12 @@ function tabOn(t, device) {
   const trueTime = () => START + (device.slept ?? 0) * HOUR_MS;
   t.mock.method(performance, "now", () => 0);
   t.mock.method(Date, "now", () => trueTime() + device.ahead * HOUR_MS);
-  let watcher;
+  let listener;
   const call = async () => (device.isOffline ? undefined : -device.ahead * HOUR_MS);
-  const { now, checkedNow } = deploymentClock({ log: new Log({}), watch: (given) => (watcher = given), call });
+  const { now, checkedNow } = deploymentClock({ log: new Log({}), call }, { listen: (given) => (listener = given) });
   const hoursOff = (time) => (time - trueTime()) / HOUR_MS;
   return {
-    connect: () => watcher([{ kind: "connection", state: "online" }]),
+    connect: () => listener({ kind: "connection", state: "online" }),
     error: () => hoursOff(now()),
     checkedError: async () => hoursOff(await checkedNow()),
   };

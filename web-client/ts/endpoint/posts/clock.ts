@@ -2,6 +2,7 @@
  * A device's clock can be wrong, so this gives a tab the deployment's time. Only the tab that runs the engine stays connected to the
  * deployment, so this asks that tab for the offset: after each connection, and after each jump of the local clock.
  */
+import type { Events } from "../events.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import { ClockOffset, TOLERANCE_MS } from "../time/offset.js";
 
@@ -10,15 +11,18 @@ import { ClockOffset, TOLERANCE_MS } from "../time/offset.js";
  *
  * @internal
  */
-export function deploymentClock(client: EndpointClient): { now(): number; checkedNow(): Promise<number> } {
+export function deploymentClock(
+  client: EndpointClient,
+  events: Events,
+): { now(): number; checkedNow(): Promise<number> } {
   let asking: Promise<void> | undefined;
   const ask = (): void => {
     const take = offset.measure();
     asking = client.call("clockOffset", []).then(take, client.log.onFailure("reading the clock offset"));
   };
   const offset = new ClockOffset(ask);
-  client.watch((events) => {
-    if (events.some((event) => event.kind === "connection" && event.state === "online")) ask();
+  events.listen((event) => {
+    if (event.kind === "connection" && event.state === "online") ask();
   });
   const now = (): number => {
     const ms = offset.get() ?? 0;

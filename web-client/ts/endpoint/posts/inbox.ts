@@ -3,6 +3,7 @@
  * by their `sequence`, so any number of readers can do that, and none takes a message from that loop.
  */
 import { invalidOptions } from "../../rules/errors.js";
+import { INBOX_PAGE_MAX } from "../owner/messages.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import type { AgentAddress, Delivery } from "../../rules/types.js";
 import { toDelivery } from "./messages.js";
@@ -19,6 +20,12 @@ export interface InboxOptions {
   readonly authors?: readonly AgentAddress[];
   /** Waits for new messages after the last one. By default the iteration ends there. */
   readonly follow?: boolean;
+  /**
+   * Reads many deliveries with one call, so one may have been acknowledged by the time it is yielded. It takes no option but `from`.
+   *
+   * @internal
+   */
+  readonly inPages?: boolean;
   /** Ends the iteration. */
   readonly signal?: AbortSignal;
 }
@@ -30,9 +37,10 @@ export interface InboxOptions {
  */
 export async function* readInbox(
   client: EndpointClient,
-  { from = 0, authors = [], follow = false, signal }: InboxOptions,
+  { from = 0, authors = [], follow = false, inPages = false, signal }: InboxOptions,
 ): AsyncIterableIterator<Delivery> {
   if (!Number.isSafeInteger(from) || from < 0) throw invalidOptions("`from` is not the `sequence` of a delivery");
+  if (inPages) return yield* readPages(client, from);
   while (signal?.aborted !== true) {
     const raw = await client.call("peek", [from, follow, [...authors]], signal).catch((thrown: unknown) => {
       if (thrown !== signal?.reason) throw thrown;
@@ -42,5 +50,17 @@ export async function* readInbox(
     const delivery = toDelivery(client, raw);
     from = delivery.sequence + 1;
     yield delivery;
+  }
+}
+
+async function* readPages(client: EndpointClient, from: number): AsyncGenerator<Delivery, undefined> {
+  for (;;) {
+    const page = await client.call("peekPage", [from]);
+    for (const raw of page) {
+      const delivery = toDelivery(client, raw);
+      from = delivery.sequence + 1;
+      yield delivery;
+    }
+    if (page.length < INBOX_PAGE_MAX) return;
   }
 }

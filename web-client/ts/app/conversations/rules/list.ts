@@ -20,6 +20,10 @@ export function lastOf(rows: readonly Row[], now: number): Row | undefined {
   return spoken.findLast((row) => row === certified || isLater(row));
 }
 
+/** Whether these last rows are enough for {@link lastOf}. */
+export const decidesLast = ({ rows, hasOlder }: Pick<ConversationSnapshot, "rows" | "hasOlder">): boolean =>
+  !hasOlder || rows.some(({ kind, status }) => kind !== "signal" && status === "certified");
+
 /**
  * Two programs can exchange *signals*, such as the hello of a new device, without anybody having written. The list leaves such a
  * conversation out.
@@ -47,6 +51,11 @@ export function latestAfter(
   const { hash = null, time = 0 } = before ?? {};
   if (last === undefined || last.hash === hash) return { posts, hash, time };
   return { posts, hash: last.hash, time: Math.max(time, Math.min(last.receivedAt ?? last.at ?? now, now)) };
+}
+
+/** Whether a later read of `last` gives this position's time again. It does not if the list's own clock, or an earlier post, has decided. */
+export function isReproducible({ time }: Latest, last: Pick<Row, "at" | "receivedAt"> | undefined): boolean {
+  return last?.receivedAt === undefined ? last?.at === time : last.receivedAt >= time;
 }
 
 /** A conversation without a post comes first while it is an invitation, and last otherwise. */

@@ -1,0 +1,116 @@
+// @ts-nocheck
+// Counts the calls that a page's views make to the engine. It runs in the world of the simulated year, so the counts depend on no timing.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { conversation, conversations } from "../../web-client/ts/app/conversations/conversations.ts";
+import { SOON } from "../support/year/checkers.mjs";
+import { Engine } from "../support/year/engine.mjs";
+import { identityOf } from "../support/year/identity.mjs";
+import { Process } from "../support/year/process.mjs";
+import { World } from "../support/year/world.mjs";
+
+/** A reader who has a conversation of two posts with each of `count` authors. */
+async function readerWith(count) {
+  const world = new World({ seed: 1, asksAboutNewDevices: false }, { checkers: {} });
+  world.limits = { ...world.limits, rowsPerPage: 50, unfinishedPosts: 1_024 };
+  const engine = new Engine(world, identityOf("reader"));
+  const authors = Array.from({ length: count }, (_, at) => new Process(new Engine(world, identityOf(`author-${at}`))));
+  const post = (author, text) => conversation(author.endpoint, engine.address).send(text);
+  const first = new Process(engine);
+  conversations(first.endpoint).subscribe(() => undefined);
+  for (const author of authors) {
+    void first.endpoint.accept(author.endpoint.address);
+    for (const text of ["one", "two"]) void post(author, text);
+    await world.pass(SOON);
+  }
+  for (const { endpoint } of authors) {
+    const view = conversation(first.endpoint, endpoint.address);
+    void view.load().then(() => view.markRead());
+  }
+  await world.pass(SOON);
+  await first.close();
+  return { world, engine, authors, post };
+}
+
+/** Opens a page with the list and one view, which marks its rows as read. `taken` returns the counts since its last call. */
+function openPage(engine, author) {
+  const process = new Process(engine);
+  const call = process.call.bind(process);
+  const calls = [];
+  let posts = 0;
+  process.call = async (operation, ...rest) => {
+    calls.push(operation);
+    const result = await call(operation, ...rest);
+    if (operation === "history") posts += result.split("\n").length - 2;
+    return result;
+  };
+  const list = conversations(process.endpoint);
+  const view = conversation(process.endpoint, author.endpoint.address);
+  const page = { process, list, view, calls };
+  list.subscribe(() => undefined);
+  view.subscribe(({ isLoading, unread }) => {
+    if (!isLoading) page.callsBeforeView ??= [...calls];
+    if (unread > 0) void view.markRead();
+  });
+  page.taken = () => {
+    const counts = { verifiedPosts: posts };
+    for (const operation of calls.splice(0)) counts[operation] = (counts[operation] ?? 0) + 1;
+    posts = 0;
+    return counts;
+  };
+  return page;
+}
+
+test("a start verifies one post for each line, and the open conversation does not wait for the list", async () => {
+  const { world, engine, authors } = await readerWith(20);
+  const page = openPage(engine, authors[0]);
+  await world.pass(SOON);
+  assert.equal(page.list.get().conversations.length, 20);
+  const { verifiedPosts, history, peekPage, readValue, writeValue } = page.taken();
+  assert.deepEqual([verifiedPosts, history, peekPage, readValue, writeValue], [21, 20, 1, undefined, undefined]);
+  assert.ok(page.callsBeforeView.filter((operation) => operation === "history").length <= 5);
+});
+
+test("a post that an open page reads is verified once, and its acknowledgment is the only write", async () => {
+  const { world, engine, authors, post } = await readerWith(3);
+  const page = openPage(engine, authors[0]);
+  void post(authors[0], "to the top");
+  await world.pass(SOON);
+  page.taken();
+  void post(authors[0], "news");
+  await world.pass(SOON);
+  const [{ last, unread }] = page.list.get().conversations;
+  assert.deepEqual(
+    [page.view.get().rows.at(-1).text, last.text, last.status, unread],
+    ["news", "news", "certified", 0],
+  );
+  assert.deepEqual(page.taken(), { verifiedPosts: 1, history: 1, arrivals: 1, peekPage: 1, acknowledge: 1 });
+});
+
+test("a post that was read stays read if its author leaves before it is certified", async () => {
+  const { world, engine, authors, post } = await readerWith(1);
+  const page = openPage(engine, authors[0]);
+  page.view.subscribe(({ rows }) => rows.at(-1)?.text === "bye" && authors[0].crash());
+  void post(authors[0], "bye");
+  await world.pass(SOON);
+  await page.process.close();
+  const again = conversation(new Process(engine).endpoint, authors[0].endpoint.address);
+  void again.load();
+  await world.pass(SOON);
+  const { rows, unread } = again.get();
+  assert.deepEqual([rows.at(-1).progress.stage, unread], ["stored", 0]);
+});
+
+test("a page reads 300 unread posts from the inbox with five calls, and marks them without a further read", async () => {
+  const { world, engine, authors, post } = await readerWith(1);
+  const background = new Process(engine);
+  for (let count = 0; count < 300; count++) void post(authors[0], `post ${count}`);
+  while (engine.inbox.size < 300) await world.pass(SOON);
+  await background.close();
+  const page = openPage(engine, authors[0]);
+  await world.pass(SOON);
+  const { verifiedPosts, history, peekPage, acknowledge } = page.taken();
+  assert.deepEqual([verifiedPosts, history, peekPage, acknowledge], [50, 1, 5, 300]);
+  assert.equal(page.list.get().conversations[0].unread, 0);
+});

@@ -1,0 +1,21 @@
+// Callers share a read until its key is invalidated, pushed out, or the read has failed.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { PromiseCache } from "./promise_cache.ts";
+
+test("a key is read again only after it was invalidated or pushed out", async () => {
+  const cache = new PromiseCache(2);
+  const reads = [];
+  const get = (...keys) => Promise.all(keys.map((key) => cache.get(key, async () => reads.push(key))));
+  await get("a", "a", "b", "a");
+  cache.invalidate((key) => key === "b");
+  await get("a", "b", "c", "b", "a");
+  assert.deepEqual(reads, ["a", "b", "b", "c", "a"]);
+});
+
+test("a read that has failed is repeated", async () => {
+  const cache = new PromiseCache(2);
+  await assert.rejects(cache.get("a", () => Promise.reject(new Error("no answer"))));
+  assert.equal(await cache.get("a", async () => "answer"), "answer");
+});
