@@ -43,27 +43,36 @@ export class Lines {
     for (const [address, line] of this.#lines) if (affected(address)) line.invalidate();
   }
 
-  /** Yields the summaries in their order. It reads none beyond the first `limit`. */
-  async *read(limit: number): AsyncGenerator<ConversationSummary, undefined> {
-    const listing = await this.#services.catalog.get();
-    const timed: { line: Line; time: number }[] = [];
-    const lines = await this.#linesOf(listing);
-    // A new line may wait for the Registry, and strangers choose how many there are.
-    await inParallel(lines.values(), async (line) => {
-      timed.push({ line, time: sortingTime(await line.latest(), listing.invitations.has(line.address)) });
-    });
-    timed.sort((one, other) => other.time - one.time || (one.line.address < other.line.address ? -1 : 1));
-    const sorted = timed.map(({ line }) => line);
-    let wanted = limit;
+  /** Returns the first `limit` summaries, and reads no others. Calls `onProgress` with those so far, after each. */
+  async read(
+    limit: number,
+    onProgress: (summaries: readonly ConversationSummary[]) => void,
+  ): Promise<readonly ConversationSummary[]> {
+    const sorted = await this.#sortedLines();
+    const summaries: ConversationSummary[] = [];
     for (const [at, line] of sorted.entries()) {
-      for (const ahead of sorted.slice(at, at + Math.min(READ_AHEAD, wanted))) void ahead.summary();
+      const wanted = limit - summaries.length;
+      if (wanted < 1) break;
+      if (!line.isRead) for (const next of sorted.slice(at, at + Math.min(READ_AHEAD, wanted))) void next.summary();
       const summary = await line.summary();
       if (summary === undefined) continue;
-      yield summary;
-      if ((wanted -= 1) < 1) break;
+      summaries.push(summary);
+      onProgress(summaries);
     }
     // Every start reads the first line anyway. So the posts of a conversation that stays on top cost no write.
-    for (const line of sorted.slice(1)) await line.storePosition();
+    for (const line of sorted.slice(1)) if (line.hasUnstoredPosition) await line.storePosition();
+    return summaries;
+  }
+
+  async #sortedLines(): Promise<Line[]> {
+    const listing = await this.#services.catalog.get();
+    const lines = await this.#linesOf(listing);
+    // A new line may wait for the Registry, and strangers choose how many there are.
+    await inParallel(lines.filter(({ isPlaced }) => !isPlaced).values(), (line) => line.summary());
+    const timeOf = ({ latest, address }: Line): number => sortingTime(latest, listing.invitations.has(address));
+    const timed = lines.map((line) => ({ line, time: timeOf(line) }));
+    timed.sort((one, other) => other.time - one.time || (one.line.address < other.line.address ? -1 : 1));
+    return timed.map(({ line }) => line);
   }
 
   /** Adds the lines of new conversations, and drops those of forgotten ones. */
@@ -99,9 +108,10 @@ class Line {
   /**
    * - `placed`: the stored position is current, and the history has not been read.
    * - `stale`: the conversation has changed, or the last read has failed.
-   * - A promise has the current summary.
+   * - Otherwise `summary` is the current one.
    */
-  #state: "placed" | "stale" | Promise<ConversationSummary | undefined> = "placed";
+  #state: "placed" | "stale" | { readonly summary: Promise<ConversationSummary | undefined>; isRead: boolean } =
+    "placed";
 
   constructor(services: Services, address: Address, latest: Latest | undefined) {
     this.address = address;
@@ -115,19 +125,35 @@ class Line {
     this.#state = "stale";
   }
 
-  async latest(): Promise<Latest | undefined> {
-    if (this.#state !== "placed") await this.summary();
+  get latest(): Latest | undefined {
     return this.#latest;
+  }
+
+  /** Whether `summary` has its result already. */
+  get isRead(): boolean {
+    return typeof this.#state === "object" && this.#state.isRead;
+  }
+
+  /** Whether `latest` is current. */
+  get isPlaced(): boolean {
+    return this.#state === "placed" || this.isRead;
+  }
+
+  get hasUnstoredPosition(): boolean {
+    return this.#unstored !== undefined;
   }
 
   /** `undefined` if the list leaves the conversation out. */
   summary(): Promise<ConversationSummary | undefined> {
     if (typeof this.#state === "string") {
-      this.#state = this.#reads.run();
+      const state = (this.#state = { summary: this.#reads.run(), isRead: false as boolean });
       // Expected: the error that the caller gets.
-      this.#state.catch(() => this.invalidate());
+      state.summary.then(
+        () => (state.isRead = true),
+        () => this.invalidate(),
+      );
     }
-    return this.#state;
+    return this.#state.summary;
   }
 
   async #read(): Promise<ConversationSummary | undefined> {

@@ -93,13 +93,13 @@ export class People {
   /** Returns the posts whose device does not count. If one post of a device counts, then so do its earlier ones. */
   async check(address: Address, posts: readonly ShownPost[]): Promise<Map<ShownPost, DeviceCheck>> {
     const checks = new Map<ShownPost, DeviceCheck>();
-    const cleared = new Set<string>();
+    // The last certified post is checked even after an announced one, because only its check is stored for later.
+    const cleared = { certified: new Set<AgentAddress>(), announced: new Set<AgentAddress>() };
     for (const post of posts.toReversed()) {
-      // The last certified post is checked even after an announced one, because only its check is stored for later.
-      const run = `${post.author} ${"position" in post}`;
-      if (cleared.has(run)) continue;
+      const authors = "position" in post ? cleared.certified : cleared.announced;
+      if (authors.has(post.author)) continue;
       const check = await this.#check(address, post);
-      if (check === "ok") cleared.add(run);
+      if (check === "ok") authors.add(post.author);
       else checks.set(post, check);
     }
     return checks;

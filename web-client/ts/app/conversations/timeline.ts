@@ -34,7 +34,7 @@ export class Timeline {
   readonly #services: Services;
   readonly #address: Address;
   readonly #pages: PageCache;
-  /** The answers of `Endpoint.arrivals` for the posts of the last read. A time is stored with its post, so none changes later. */
+  /** The answers of `Endpoint.arrivals` for the posts of the last read that has lacked one. A time is stored with its post, so none changes later. */
   #arrivals: ReadonlyMap<string, number> = new Map();
 
   constructor(services: Services, address: Address, pageSize: number) {
@@ -79,7 +79,8 @@ export class Timeline {
     const { endpoint, histories } = this.#services;
     const hashes = posts.flatMap(({ author, hash }) => (author === endpoint.address ? [] : hash));
     const missing = hashes.filter((hash) => !this.#arrivals.has(hash));
-    const times = missing.length > 0 ? await histories.arrivals(this.#address, missing) : [];
+    if (missing.length === 0) return this.#arrivals;
+    const times = await histories.arrivals(this.#address, missing);
     const read = new Map(missing.map((hash, index) => [hash, times[index]]));
     this.#arrivals = new Map(hashes.map((hash) => [hash, read.get(hash) ?? this.#arrivals.get(hash) ?? 0]));
     return this.#arrivals;

@@ -104,14 +104,10 @@ export class Views {
       error: undefined,
       conversations: lines.slice(0, limit),
     });
-    const read = async (): Promise<ConversationsSnapshot> => {
-      const summaries: ConversationSummary[] = [];
-      for await (const summary of this.#lines.read(limit)) {
-        summaries.push(summary);
-        if (summaries.length === FIRST_LINES && list.get().isLoading) list.set(loaded(summaries));
-      }
-      return loaded(summaries);
+    const showFirst = (summaries: readonly ConversationSummary[]): void => {
+      if (summaries.length === FIRST_LINES && list.get().isLoading) list.set(loaded(summaries));
     };
+    const read = async (): Promise<ConversationsSnapshot> => loaded(await this.#lines.read(limit, showFirst));
     // It begins with the last list's snapshot, so a page that asks for more lines does not flash.
     const last = [...this.#lists.values()].at(-1)?.get() ?? LOADING_LIST;
     const list: LiveValue<ConversationsSnapshot> = new LiveValue(endpoint, {

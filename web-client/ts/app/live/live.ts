@@ -26,6 +26,9 @@ export interface Live<T extends LoadState> {
 
 type Fields = Record<string, unknown>;
 
+/** What `keepUnchanged` has returned in place of an object. A source that gives that object again, such as a cached row, costs no comparison. */
+const results = /* @__PURE__ */ new WeakMap<object, object>();
+
 /** The field by which an item of a list is found again after it has moved. */
 function identityOf(item: unknown): unknown {
   const { key, address, id } = Object(item) as Fields;
@@ -38,10 +41,13 @@ function identityOf(item: unknown): unknown {
  * @internal
  */
 export function keepUnchanged<T>(previous: unknown, next: T): T {
-  if (previous === next || typeof next !== "object") return next;
+  if (previous === next || typeof next !== "object" || next === null) return next;
   if (Array.isArray(previous) && Array.isArray(next)) return keepItems(previous, next) as T;
-  const arePlain = tagOf(previous) === "Object" && tagOf(next) === "Object";
-  return arePlain ? (keepFields(previous as Fields, next as Fields) as T) : next;
+  if (previous !== undefined && results.get(next) === previous) return previous as T;
+  if (tagOf(previous) !== "Object" || tagOf(next) !== "Object") return next;
+  const kept = keepFields(previous as Fields, next as Fields);
+  if (kept !== next) results.set(next, kept);
+  return kept as T;
 }
 
 function keepItems(previous: readonly unknown[], next: readonly unknown[]): readonly unknown[] {
@@ -52,7 +58,6 @@ function keepItems(previous: readonly unknown[], next: readonly unknown[]): read
   return [previous, next].find(equals) ?? kept;
 }
 
-/** It runs for every row at every change, so it copies nothing unless a field needs that. */
 function keepFields(previous: Fields, next: Fields): Fields {
   const earlierNames = Object.keys(previous);
   const names = Object.keys(next);

@@ -61,6 +61,12 @@ export interface Unloaded {
 /** Tells a reader that it may have missed events. */
 export const MISSED = Object.freeze({ kind: "missed" } as const);
 
+function ofKind<K extends OtherEvent["kind"]>(events: readonly EventWith<AnyPostEvent>[], ...kinds: readonly K[]) {
+  return events.filter((event): event is Extract<OtherEvent, { readonly kind: K }> =>
+    (kinds as readonly string[]).includes(event.kind),
+  );
+}
+
 export class LiveState<P extends AnyPostEvent = PostEvent> {
   readonly #latest = new Map<string, EventWith<P>>();
 
@@ -76,7 +82,7 @@ export class LiveState<P extends AnyPostEvent = PostEvent> {
     if (event.kind === "begin") {
       // The previous owner has gone. The new owner reports its own state.
       const ended = this.current().flatMap(endOf);
-      const role = this.#of("role");
+      const role = ofKind(this.current(), "role");
       this.#latest.clear();
       // The role belongs to this tab, so keep it.
       for (const event of role) this.#latest.set(subject(event), event);
@@ -99,25 +105,22 @@ export class LiveState<P extends AnyPostEvent = PostEvent> {
 
   /** Returns the current events as one object. */
   state(): Omit<EndpointState, "posts"> & { readonly posts: readonly P[] } {
+    const current = this.current();
+    // Hundreds of posts may wait, and a view asks for the state several times at each change.
+    const others = current.filter(({ kind }) => kind !== "post");
     return {
-      connection: this.#of("connection")[0] ?? CONNECTING,
-      role: this.#of("role")[0]?.role ?? "waiting",
-      storage: this.#of("storage")[0],
-      push: this.#of("push")[0],
-      keyChanges: this.#of("key-change"),
-      limits: this.#of("limit"),
-      conversations: this.#of("conversation"),
-      recoveries: this.#of("recovery"),
-      invitations: this.#of("invitation"),
-      quotas: this.#of("quota", "member-full"),
-      stalls: this.#of("stall"),
-      posts: this.current().filter((event): event is P => event.kind === "post"),
+      connection: ofKind(others, "connection")[0] ?? CONNECTING,
+      role: ofKind(others, "role")[0]?.role ?? "waiting",
+      storage: ofKind(others, "storage")[0],
+      push: ofKind(others, "push")[0],
+      keyChanges: ofKind(others, "key-change"),
+      limits: ofKind(others, "limit"),
+      conversations: ofKind(others, "conversation"),
+      recoveries: ofKind(others, "recovery"),
+      invitations: ofKind(others, "invitation"),
+      quotas: ofKind(others, "quota", "member-full"),
+      stalls: ofKind(others, "stall"),
+      posts: current.filter((event): event is P => event.kind === "post"),
     };
-  }
-
-  #of<K extends OtherEvent["kind"]>(...kinds: readonly K[]): Extract<OtherEvent, { readonly kind: K }>[] {
-    const ofKind = (event: EventWith<P>): event is Extract<OtherEvent, { readonly kind: K }> =>
-      (kinds as readonly string[]).includes(event.kind);
-    return this.current().filter(ofKind);
   }
 }

@@ -59,7 +59,8 @@ export function parseKey(key: string): { author: AgentAddress; postId: string; p
 
 /** Puts the uncertified posts behind the history. They were read before it, so some may be in it by now. */
 export function inOrder(entries: readonly HistoryEntry[], pending: readonly PostEvent[]): ShownPost[] {
-  const certified = new Set(entries.map(keyOf));
+  const ids = new Set(pending.map(({ postId }) => postId));
+  const certified = new Set(entries.filter(({ postId }) => ids.has(postId)).map(keyOf));
   return [...entries, ...pending.filter((post) => !certified.has(keyOf(post)))];
 }
 
@@ -73,25 +74,40 @@ function progressOf(post: ShownPost, author: Member, ending: string | undefined)
   return { ...rest, status: post.stage === "recorded" ? "waiting" : "sent", progress: post } as const;
 }
 
+/** A view makes the rows of all its posts at each change. So a row is used again while its facts stay. */
+const lastRows = new WeakMap<ShownPost, Row>();
+
 function rowOf(post: ShownPost, key: string, receivedAt: number | undefined, facts: RowFacts): Row {
   const { viewer, members, ending, checks, unread } = facts;
   const { author, content, hash, postId } = post;
   const member = members.find(({ agent }) => agent === author) ?? { agent: author, user: undefined, device: "ok" };
   const check = checks.get(post);
-  return {
+  const from = partyOfMember(member);
+  const mine = isOwn(member, viewer);
+  const isUnread = unread.has(hash);
+  const isRetired = check === "retired" || check === "suspended";
+  const progress = progressOf(post, member, ending);
+  const known = lastRows.get(post);
+  const isSamePost =
+    known?.key === key && known.from === from && known.mine === mine && known.receivedAt === receivedAt;
+  if (isSamePost && known.isUnread === isUnread && known.isRetired === isRetired && known.error === progress.error)
+    return known;
+  const row: Row = {
     key,
-    from: partyOfMember(member),
+    from,
     author,
-    mine: isOwn(member, viewer),
+    mine,
     ...wordsOf(content),
     receivedAt,
     content,
-    ...progressOf(post, member, ending),
-    isUnread: unread.has(hash),
-    isRetired: check === "retired" || check === "suspended",
+    ...progress,
+    isUnread,
+    isRetired,
     hash,
     postId,
   };
+  lastRows.set(post, row);
+  return row;
 }
 
 /** Returns a row for each post, except for those of a device that waits to be accepted. */
@@ -104,7 +120,8 @@ export function rowsOf(posts: readonly ShownPost[], facts: RowFacts): Row[] {
   for (const post of posts) {
     if (facts.checks.get(post) === "unaccepted") continue;
     // An author can have two posts certified under one id. The second must not hide behind the first.
-    const key = keys.has(keyOf(post)) && "position" in post ? `${keyOf(post)} ${post.position}` : keyOf(post);
+    const plain = keyOf(post);
+    const key = keys.has(plain) && "position" in post ? `${plain} ${post.position}` : plain;
     keys.add(key);
     const receivedAt = isRepeated.get(post.hash) ? undefined : facts.arrivals.get(post.hash) || undefined;
     rows.push(rowOf(post, key, receivedAt, facts));
