@@ -90,6 +90,7 @@ test("every public function that takes options refuses unknown ones, before it d
     closed: never(),
     pendingSends: { track: (work) => work },
     events: () => [],
+    onEvent: () => undefined,
   };
   const list = approvals.approvals(idle);
   for (const [file, ...holders] of [
