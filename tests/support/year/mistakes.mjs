@@ -276,7 +276,7 @@ export const MISTAKES = {
     right: "const ended = new Set",
     wrong: "return; const ended = new Set",
     foundBy: "a sign-out leaves no post unsent",
-    seed: 17,
+    seed: 29,
   },
   "one-quota-fills-every-view": {
     file: "web-client/ts/app/conversations/view.ts",
