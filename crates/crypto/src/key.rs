@@ -4,9 +4,9 @@
 use crate::{
     base64url, canonical_json,
     hook::{self, Operation},
-    x25519,
+    recipient_tables, x25519,
 };
-use curve25519_dalek::{edwards::CompressedEdwardsY, scalar::Scalar};
+use curve25519_dalek::{EdwardsPoint, edwards::CompressedEdwardsY, scalar::Scalar};
 use ed25519_dalek::{Signer, SigningKey, Verifier, VerifyingKey};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use sha2::{Digest, Sha256};
@@ -138,14 +138,20 @@ impl PublicKey {
     /// A key and its negation give the same X25519 key.
     pub fn x25519(&self) -> Option<[u8; 32]> {
         hook::run(Operation::Decode("X25519 key", &[&self.0]), || {
-            let point = CompressedEdwardsY(without_sign(self.0)).decompress()?;
-            Some(point.to_montgomery().to_bytes())
+            Some(self.point_without_sign()?.to_montgomery().to_bytes())
         })
+    }
+
+    fn point_without_sign(&self) -> Option<EdwardsPoint> {
+        CompressedEdwardsY(without_sign(self.0)).decompress()
     }
 
     /// Returns the X25519 agreement of `secret` with [`PublicKey::x25519`], or `None` if the key is not a curve point.
     pub fn shared_secret(&self, secret: &[u8; 32]) -> Option<Zeroizing<[u8; 32]>> {
-        x25519::shared_secret(secret, &self.x25519()?)
+        match recipient_tables::on_use(&self.0, || self.point_without_sign()) {
+            Some(table) => table.shared_secret(secret),
+            None => x25519::shared_secret(secret, &self.x25519()?),
+        }
     }
 }
 

@@ -15,7 +15,7 @@
 //! | [`agent_name`], [`issued_at`], [`wire_version`] | the other scalar values |
 //! | [`key`] | Ed25519 under the strict profile, JWK, thumbprints, the X25519 keys derived from them |
 //! | [`agent_card`], [`signed_message`] | the two signed artifacts, on the shared `jws` shape |
-//! | [`x25519`] | key agreement |
+//! | [`x25519`] | key agreement; `recipient_tables` makes it faster for busy recipients |
 //! | [`chacha`] | the cipher of private topics and invitations |
 //! | [`sealed_body`] | a body encrypted to the recipients of one message |
 //! | [`registration`] | the request that an agent signs to register |
@@ -42,6 +42,7 @@ mod jws;
 pub mod key;
 pub mod literals;
 pub mod randomness;
+mod recipient_tables;
 pub mod registration;
 pub mod registry_keys;
 mod schema_error;

@@ -24,8 +24,17 @@ pub fn public_key(secret: &[u8; 32]) -> [u8; 32] {
 ///
 /// The top bit of `public` is ignored and an unreduced coordinate accepted, as RFC 7748 section 5 requires.
 pub fn shared_secret(secret: &[u8; 32], public: &[u8; 32]) -> Option<Zeroizing<[u8; 32]>> {
+    agree(secret, public, || MontgomeryPoint(*public).mul_clamped(*secret))
+}
+
+/// Like [`shared_secret`]. `multiply` returns the product of `public` and the clamped `secret`.
+pub(crate) fn agree(
+    secret: &[u8; 32],
+    public: &[u8; 32],
+    multiply: impl FnOnce() -> MontgomeryPoint,
+) -> Option<Zeroizing<[u8; 32]>> {
     hook::run(Operation::SharedSecret(secret, public), || {
-        let shared = Zeroizing::new(MontgomeryPoint(*public).mul_clamped(*secret).to_bytes());
+        let shared = Zeroizing::new(multiply().to_bytes());
         (*shared != [0; 32]).then_some(shared)
     })
 }

@@ -1,0 +1,119 @@
+//! Keeps a precomputed table for each busy recipient. With it, a key agreement takes a third of the time.
+//!
+//! A member seals about four messages to every member for each post. `curve25519-dalek` builds the tables and multiplies with
+//! them, in constant time. This file only decides which keys get one. It stores no secret, and verifies no signature.
+
+use crate::x25519;
+use curve25519_dalek::{EdwardsPoint, edwards::EdwardsBasepointTable, traits::BasepointTable};
+use std::{cell::RefCell, rc::Rc};
+use zeroize::Zeroizing;
+
+/// The capacity of the LRU cache. A table takes 30 KiB. A larger group, or a broadcast, evicts its keys before they get a table.
+const KEYS_MAX: usize = 16;
+
+/// Building a table costs as much as about 25 agreements, so a key must first show that it is busy.
+const USES_BEFORE_TABLE: u32 = 64;
+
+thread_local! {
+    /// The least recently used key is first.
+    static KEYS: RefCell<Vec<([u8; 32], Usage)>> = const { RefCell::new(Vec::new()) };
+}
+
+enum Usage {
+    /// The number of uses since the key entered the cache.
+    Counted(u32),
+    Busy(Rc<Table>),
+}
+
+/// The multiples of one recipient's key.
+pub(crate) struct Table {
+    /// The recipient's X25519 key.
+    public: [u8; 32],
+    multiples: EdwardsBasepointTable,
+}
+
+impl Table {
+    fn new(point: &EdwardsPoint) -> Self {
+        Self {
+            public: point.to_montgomery().to_bytes(),
+            multiples: EdwardsBasepointTable::create(point),
+        }
+    }
+
+    /// Returns the same as [`x25519::shared_secret`] with the recipient's X25519 key.
+    pub(crate) fn shared_secret(&self, secret: &[u8; 32]) -> Option<Zeroizing<[u8; 32]>> {
+        x25519::agree(secret, &self.public, || {
+            self.multiples.mul_base_clamped(*secret).to_montgomery()
+        })
+    }
+}
+
+/// Counts a use of `key`, and returns its table if it is busy. `point` decodes the key.
+pub(crate) fn on_use(key: &[u8; 32], point: impl FnOnce() -> Option<EdwardsPoint>) -> Option<Rc<Table>> {
+    KEYS.with_borrow_mut(|keys| {
+        let index = keys.iter().position(|(known, _)| known == key);
+        let usage = match index.map_or(Usage::Counted(0), |index| keys.remove(index).1) {
+            Usage::Counted(USES_BEFORE_TABLE) => Usage::Busy(Rc::new(Table::new(&point()?))),
+            Usage::Counted(uses) => Usage::Counted(uses + 1),
+            busy @ Usage::Busy(_) => busy,
+        };
+        let table = match &usage {
+            Usage::Counted(_) => None,
+            Usage::Busy(table) => Some(Rc::clone(table)),
+        };
+        if keys.len() == KEYS_MAX {
+            keys.remove(0);
+        }
+        keys.push((*key, usage));
+        table
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::key::PublicKey;
+    use curve25519_dalek::constants::{ED25519_BASEPOINT_POINT, EIGHT_TORSION};
+
+    /// Uses `keys` different keys in turn, `rounds` times. Returns how many tables were built.
+    fn tables_built(keys: usize, rounds: u32) -> usize {
+        let mut built = 0;
+        for key in (0..rounds).flat_map(|_| (0..=u8::MAX).take(keys)) {
+            on_use(&[key; 32], || {
+                built += 1;
+                Some(ED25519_BASEPOINT_POINT)
+            });
+        }
+        built
+    }
+
+    #[test]
+    fn a_key_gets_one_table_and_only_when_it_is_busy() {
+        assert_eq!(tables_built(KEYS_MAX, USES_BEFORE_TABLE), 0);
+        assert_eq!(tables_built(KEYS_MAX, 2 * USES_BEFORE_TABLE), KEYS_MAX);
+    }
+
+    #[test]
+    fn more_keys_than_fit_build_no_table_and_do_not_grow_the_cache() {
+        assert_eq!(tables_built(KEYS_MAX + 1, 2 * USES_BEFORE_TABLE), 0);
+        assert_eq!(KEYS.with_borrow(Vec::len), KEYS_MAX);
+    }
+
+    #[test]
+    fn a_busy_key_agrees_as_the_ladder_does_even_with_a_part_of_small_order_or_another_sign() {
+        for torsion in EIGHT_TORSION {
+            let point = EdwardsPoint::mul_base_clamped([9; 32]) + torsion;
+            for point in [point, -point] {
+                let key = PublicKey::from_bytes(point.compress().to_bytes()).unwrap();
+                for _ in 0..USES_BEFORE_TABLE {
+                    on_use(key.as_bytes(), || None);
+                }
+                for secret in [[0; 32], [0x5a; 32], [0xff; 32]] {
+                    let by_ladder = x25519::shared_secret(&secret, &key.x25519().unwrap());
+                    assert_eq!(key.shared_secret(&secret), by_ladder);
+                }
+                assert!(on_use(key.as_bytes(), || None).is_some());
+            }
+        }
+    }
+}
