@@ -164,7 +164,7 @@ impl<'a> Quotas<'a> {
         }
         let members = watched.membership().len();
         let foundation = conversation.map_or(foundation_bytes(members, 0), |_| 0);
-        let bytes = foundation + RecordBytes::of(post.content.encode().len(), members).unpacked;
+        let bytes = foundation + RecordBytes::of(post.content.as_str().len(), members).unpacked;
         (!self.has_room(watched, conversation, bytes)).then_some(bytes)
     }
 

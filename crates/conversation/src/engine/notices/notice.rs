@@ -12,7 +12,7 @@ use crate::verification::verify_intent;
 
 /// Estimates the stored bytes of a received notice. Its row has the post as escaped text.
 pub(crate) fn notice_bytes(post: &PostIntent) -> u64 {
-    row_bytes(post.content.encode().len())
+    row_bytes(post.content.as_str().len())
 }
 
 /// The largest result of [`notice_bytes`].

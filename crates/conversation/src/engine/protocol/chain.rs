@@ -246,7 +246,7 @@ pub(super) fn facts_of(action: &ActionCore, record_hash: RecordHash, anchor_hash
         intent_hash: *action.post_intent_hash(),
         author_agent_id: post.author_agent_id,
         post_id: post.post_id,
-        content_bytes: post.content.encode().len() as u32,
+        content_bytes: post.content.as_str().len() as u32,
         send_key: None,
     }
 }

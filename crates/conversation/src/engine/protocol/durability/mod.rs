@@ -73,7 +73,7 @@ impl ActionProgress {
         votes: SignerMap,
     ) -> Self {
         ActionProgress {
-            content_bytes: record.core().post_intent().content.encode().len(),
+            content_bytes: record.core().post_intent().content.as_str().len(),
             record,
             phase: Phase::Signing,
             signatures,
