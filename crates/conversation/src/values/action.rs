@@ -44,7 +44,7 @@ closed_value! {
         /// The post's hash.
         pub post_intent_hash: PostIntentHash,
     }
-    encode_with = super::splice::encode;
+    encode_with = super::templates::post_action;
 }
 
 kind_union! {
@@ -55,7 +55,7 @@ kind_union! {
         /// Any later post.
         Post(PostActionCore),
     }
-    encode_with = super::splice::encode;
+    encode_with = super::templates::action;
 }
 
 impl ActionCore {

@@ -23,6 +23,7 @@ mod post_intent;
 mod record;
 pub(crate) mod splice;
 mod statement;
+mod templates;
 mod versions;
 
 pub use action::{ActionCore, GenesisActionCore, GenesisActionKind, PostActionCore, PostActionKind};

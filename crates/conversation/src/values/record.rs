@@ -70,7 +70,7 @@ impl ClosedValue for RecordCore {
     const NAME: &'static str = "RecordCore";
 
     fn encode(&self) -> Vec<u8> {
-        super::splice::encode(self)
+        super::templates::record(self)
     }
 }
 

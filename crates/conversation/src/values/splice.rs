@@ -1,8 +1,9 @@
 //! Encodes a value that contains a post, without encoding the post's content again.
 //!
-//! A member encodes each post about 20 times, for hashes, rows and messages. `serde_jcs` allocates for every object, and a
-//! stranger can put 6,000 objects into one content. But a [`Content`] is already canonical text, which is the same in every
-//! container. So [`encode`] encodes the value with a placeholder, and splices that text in.
+//! A member encodes each post several times for its messages, and a first post also for hashes and rows.
+//! `serde_jcs` allocates for every object, and a stranger can put 6,000 objects into one content. But a [`Content`] is already
+//! canonical text, which is the same in every container. So [`encode`] encodes the value with a placeholder, and splices
+//! that text in.
 
 use conclave_crypto::canonical_json;
 use serde::Serialize;

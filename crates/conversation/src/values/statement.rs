@@ -110,6 +110,7 @@ kind_union! {
         /// An attested catch-up answer.
         CatchUpAttestation(CatchUpAttestationStatement),
     }
+    encode_with = super::templates::statement;
 }
 
 impl EvidenceStatement {

@@ -86,21 +86,27 @@ fn objects(value: &Value, path: String, found: &mut Vec<String>) {
 }
 
 #[test]
-fn splicing_the_content_gives_the_same_bytes_as_encoding_the_whole_value() {
+fn templates_and_splices_give_the_same_bytes_as_encoding_the_whole_value() {
     fn check(value: &impl ClosedValue) {
         assert_eq!(value.encode(), canonical_json::encode(value));
     }
-    samples().packets.iter().for_each(check);
+    let samples = samples();
+    samples.packets.iter().for_each(check);
+    samples.statements.iter().for_each(check);
 
     let value = json!({ "content": [], "\"content\":[]": [1.0, -0.0, u64::MAX], "\u{10000}": 1e21, "\u{e000}": "\n" });
     let content = Content::new(vec![ContentPart::Data { value }]).unwrap();
     let conversation = Conversation::new(2);
     let intent = conversation.intent_of_content(0, content);
     check(&intent);
-    let certified = conversation.certified(conversation.genesis(intent), conversation.genesis_anchor());
-    check(certified.record_core());
-    check(&certified.record_core().to_action());
-    check(&DirectPacket::from(certified.to_value()));
+    let anchor = conversation.genesis_anchor();
+    let genesis = conversation.certified(conversation.genesis(intent.clone()), anchor.clone());
+    let post = conversation.post(intent, *genesis.record().hash(), *genesis.record().anchor_hash());
+    for certified in [genesis, conversation.certified(post, anchor)] {
+        check(certified.record_core());
+        check(&certified.record_core().to_action());
+        check(&DirectPacket::from(certified.to_value()));
+    }
 }
 
 #[test]
