@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { conversation } from "../../target/client-package/dist/app.js";
 import { contentText, Endpoint } from "../../target/client-package/dist/node.js";
 import { Machine } from "../support/machine.mjs";
 import { Relay } from "../support/relay.mjs";
@@ -131,3 +132,42 @@ test("two members that are always on certify a post while the receiver is away",
   const back = await open(t, "gil");
   await until("the missed post", async () => (await certified(back, group)).includes("Certified without Gil"));
 });
+
+// The stream's first frame has 128 envelopes. `bytes` lets that one pass, and not the second.
+for (const { kind, names, posts, bytes } of [
+  { kind: "a pair", names: ["kim", "lou"], posts: 200, bytes: 140_000 },
+  { kind: "a group of four", names: ["mia", "ned", "oli", "pam"], posts: 40, bytes: 250_000 },
+]) {
+  test(`a member of ${kind} sees the newest posts before it has read the others, and they all end in order`, async (t) => {
+    const [away, author] = await Promise.all(names.map((name) => open(t, name)));
+    const group = `group:${names}`;
+    await author.send(group, "first");
+    await conversation(away, group).accept();
+    await settled(away);
+    await away.close();
+    const missed = Array.from({ length: posts }, (_, at) => `post ${at}`);
+    for (const text of missed)
+      await author.send(group, text.padEnd(100), names.length === 2 ? { until: "stored" } : {});
+    await settled(author);
+
+    const link = await Relay.start(machine.url);
+    t.after(() => link.stop());
+    const release = link.holdSubscriptionsAfter(bytes);
+    const back = await open(t, names[0], { url: link.url, confirmAddress: true });
+    const view = conversation(back, group);
+    t.after(view.subscribe(() => undefined));
+    const texts = () => view.get().rows.map(({ text }) => text.trim());
+    await until("the newest post", () => texts().at(-1) === missed.at(-1));
+    assert.deepEqual(texts().slice(-4), missed.slice(-4));
+    assert.equal(view.get().rows.at(-1).status, "sent");
+    assert.ok(!texts().includes(missed.at(-13)), "the endpoint has not read up to the newest posts");
+    const seen = view.get().rows.slice(-4);
+    await view.markRead(seen);
+
+    release();
+    const isDone = () => texts().length > missed.length && view.get().rows.every(({ entry }) => entry !== undefined);
+    await until("all posts to be certified", isDone, 4 * SOON_MS);
+    assert.deepEqual([texts(), back.state.previews], [["first", ...missed], []]);
+    assert.equal((await view.load()).unread, 1 + missed.length - seen.length);
+  });
+}

@@ -198,3 +198,13 @@ for (const [way, notice] of Object.entries(NOTICED_BY)) {
     assert.deepEqual(await world.received(3), ["first 2", "second 1", "second 3"]);
   });
 }
+
+test("a backlog serves the other topics while one is skipped, and keeps that one's envelopes", () => {
+  const backlog = new Backlog();
+  for (const reading of [1n, 2n]) backlog.push({ reading, sequenceId: reading, payload: new Uint8Array() });
+  const taken = [backlog.take(1n), backlog.take(1n), backlog.take()];
+  assert.deepEqual(
+    taken.map((envelope) => envelope?.reading),
+    [2n, undefined, 1n],
+  );
+});

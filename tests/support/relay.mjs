@@ -27,6 +27,8 @@ export class Relay {
   #lastNumber = 0;
   /** Settles when bytes may pass. */
   #open = Promise.resolve();
+  /** How many more bytes subscriptions may receive before they wait for `released`. */
+  #subscriptions = { bytesLeft: Infinity, released: Promise.resolve() };
   #busyUntilMs = 0;
   #server = net.createServer({ noDelay: true });
   url = "";
@@ -59,6 +61,17 @@ export class Relay {
     return resolve;
   }
 
+  /**
+   * Lets subscriptions receive this many more bytes, and then none until the returned function is called. Other calls go on.
+   * @param {number} bytesLeft
+   */
+  holdSubscriptionsAfter(bytesLeft) {
+    /** @type {PromiseWithResolvers<void>} */
+    const { promise, resolve } = Promise.withResolvers();
+    this.#subscriptions = { bytesLeft, released: promise };
+    return resolve;
+  }
+
   /** Closes every connection that is not a WebSocket, as browsers and servers do after a few quiet minutes. */
   closeHttpConnections() {
     for (const { isSocket, close } of this.#connections) if (!isSocket) close();
@@ -84,6 +97,7 @@ export class Relay {
       this.events.push(event);
       return event;
     };
+    let isSubscription = false;
     let newestCall = { missingBytes: 0 };
     const up = this.#lane(this.connectionTrips * this.tripMs);
     const down = this.#lane(0);
@@ -103,6 +117,7 @@ export class Relay {
       const event = note("sends", bytes.length, /^([A-Z]+) \S*\/(\w+) HTTP/.exec(text)?.slice(1).join(" "));
       if (event.call) newestCall = Object.assign(event, { missingBytes: requestBytes(text) });
       newestCall.missingBytes = Math.max(0, newestCall.missingBytes - text.length);
+      if (event.call) isSubscription = event.call.includes("Subscribe");
       connection.isSocket = /^upgrade: websocket/im.test(text);
       up(() => server.write(text, "latin1"));
     });
@@ -110,9 +125,15 @@ export class Relay {
       const text = bytes
         .toString("latin1")
         .replace(/(?<=conclave-now: ?)\d{10}/g, (seconds) => String(Number(seconds) - this.clockLagSeconds));
-      down(() => {
+      down(async () => {
+        const limit = this.#subscriptions;
+        const passing = isSubscription ? Math.min(text.length, limit.bytesLeft) : text.length;
+        if (isSubscription) limit.bytesLeft -= passing;
         note("receives", bytes.length);
-        client.write(text, "latin1");
+        client.write(text.slice(0, passing), "latin1");
+        if (passing === text.length) return;
+        await limit.released;
+        client.write(text.slice(passing), "latin1");
       });
     });
     server.on("error", connection.close).on("close", () => down(() => client.end()));
@@ -124,10 +145,11 @@ export class Relay {
 
   /**
    * Returns a function that runs actions in order, each half a trip late. None leaves in the first `setUpMs`.
-   * @param {number} setUpMs @returns {(action: () => void) => void}
+   * @param {number} setUpMs @returns {(action: () => unknown) => void}
    */
   #lane(setUpMs) {
     const readyMs = performance.now() + setUpMs;
+    /** @type {Promise<unknown>} */
     let last = Promise.resolve();
     return (action) => {
       const dueMs = Math.max(performance.now(), readyMs) + this.tripMs / 2;

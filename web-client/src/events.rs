@@ -51,6 +51,11 @@ pub(crate) enum Event {
         signatures_needed: usize,
         votes_needed: usize,
     },
+    Preview {
+        address: String,
+        /// Each is a `Post`.
+        posts: Vec<Event>,
+    },
     Stall {
         address: String,
         waits: Option<StallWait>,

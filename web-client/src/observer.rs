@@ -59,7 +59,7 @@ extern "C" {
     pub(crate) fn log_publish_failure(this: &Observer, reason: &str);
 
     #[wasm_bindgen(method, js_name = logFailure)]
-    fn log_js_failure(this: &Observer, work: &str, failure: JsValue);
+    pub(crate) fn log_js_failure(this: &Observer, work: &str, failure: JsValue);
 
     #[wasm_bindgen(method)]
     fn opening(this: &Observer, progress: JsValue);

@@ -60,6 +60,7 @@ fn samples(union: &str) -> Vec<Value> {
             "number" => vec![json!(1)],
             "string" | "Address" | "AgentAddress" => vec![json!("agent:bob")],
             "readonly AgentAddress[]" => vec![json!(["agent:bob"])],
+            "readonly PostEvent[]" => vec![json!(samples("PostEvent"))],
             // The module sends it as JSON text.
             "Content" => vec![json!(r#"[{"text":"hello","type":"text"}]"#)],
             _ => match fields(name) {

@@ -54,6 +54,7 @@ export type {
   LimitEvent,
   MemberFullEvent,
   PostEvent,
+  PreviewEvent,
   PushStateEvent,
   RecoveryEvent,
   RefusalEvent,

@@ -252,8 +252,8 @@ export const MISTAKES = {
   },
   "an-unsent-post-has-no-row": {
     file: "web-client/ts/app/conversations/timeline.ts",
-    right: "hasNewer ? [] : pending",
-    wrong: 'hasNewer ? [] : pending.filter(({ stage }) => stage !== "recorded")',
+    right: "hasNewer ? [] : uncertified",
+    wrong: 'hasNewer ? [] : uncertified.filter(({ stage }) => stage !== "recorded")',
     foundBy: "no post is lost in silence",
     seed: 2,
   },

@@ -10,8 +10,8 @@ use std::rc::Rc;
 
 use conclave_conversation::binding::GapDetector;
 use conclave_conversation::engine::{
-    Batch, Choice, Context, Effect, Engine, Feed, Input, ReadId, RequestId, SendError, SendOutcome,
-    SendRequest, Step, TimerId, Transmit,
+    Batch, Choice, Context, Effect, Engine, Input, ReadId, RequestId, SendError, SendOutcome, SendRequest,
+    Step, TimerId, Transmit,
 };
 use conclave_conversation::store::Read;
 use conclave_conversation::values::{ConversationId, DeliveryToken, PostId};
@@ -288,33 +288,6 @@ impl Driver {
         Ok(ControlFlow::Continue(()))
     }
 
-    fn on_feed_event(&mut self, event: FeedEvent) -> Result<(), Failure> {
-        match event {
-            FeedEvent::Online { router_instance_id } => {
-                self.observer.online();
-                self.on_connected(router_instance_id);
-            }
-            FeedEvent::Offline { detail, retry_in_ms } => self.observer.offline(&detail, retry_in_ms),
-            FeedEvent::Refused { detail } => {
-                return Err(Failure::new(Code::Unknown, detail));
-            }
-            // It only wakes the loop, which then takes the envelopes.
-            FeedEvent::Readable => {}
-        }
-        Ok(())
-    }
-
-    fn on_envelope(&mut self, FeedEnvelope { delivered, kept }: FeedEnvelope) {
-        if !self.engine.is_lazy() {
-            self.mark_feeds_read();
-        }
-        self.traffic.on_envelope(self.engine.is_strangers(delivered.feed));
-        if delivered.feed != Feed::Invitations {
-            self.gap_detector.see_envelope(kept.0, kept.1);
-        }
-        self.handle(Input::Delivered(delivered));
-    }
-
     fn run_effect(&mut self, effect: Effect) -> Result<(), Failure> {
         match effect {
             Effect::Transmit(transmit) => self.transmit(*transmit),
@@ -372,6 +345,10 @@ impl Driver {
                     self.report_post(&post);
                 }
             }
+            Effect::Preview {
+                conversation_id,
+                posts,
+            } => self.report_preview(&conversation_id, &posts),
             Effect::Progress {
                 conversation_id,
                 author_agent_id,

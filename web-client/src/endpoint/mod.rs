@@ -14,6 +14,7 @@ mod deliveries;
 mod deployment_check;
 mod driver;
 mod ending;
+mod feed_events;
 mod forgetting;
 mod gaps;
 mod handle;

@@ -28,6 +28,19 @@ struct Tracked {
     stored_by: Vec<AgentId>,
 }
 
+impl Tracked {
+    fn new(intent: &PostIntent, hash: PostIntentHash, stage: PostStage) -> Self {
+        Tracked {
+            hash,
+            content: intent.content.clone(),
+            is_genesis: false,
+            stage,
+            signed_by: Vec::new(),
+            stored_by: Vec::new(),
+        }
+    }
+}
+
 /// The posts that are not certified yet.
 #[derive(Debug)]
 pub(crate) struct ProgressTracker {
@@ -128,10 +141,21 @@ impl ProgressTracker {
 
     /// Builds a post's progress event, and stops tracking the post if it is certified.
     pub(crate) fn event(&mut self, key: &PostKey, membership: &Membership) -> Option<Event> {
-        let (tracked, (_, author, post_id)) = (self.posts.get(key)?.clone(), key);
+        let tracked = self.posts.get(key)?.clone();
         if tracked.stage == PostStage::Certified {
             self.posts.remove(key);
         }
+        self.event_of(key, &tracked, membership)
+    }
+
+    /// Builds the event that a post's notice would cause, and does not track the post.
+    pub(crate) fn preview_event(&self, intent: &PostIntent, membership: &Membership) -> Option<Event> {
+        let post = Tracked::new(intent, intent.hash(), PostStage::Sent);
+        self.event_of(&key_of(intent), &post, membership)
+    }
+
+    fn event_of(&self, key: &PostKey, tracked: &Tracked, membership: &Membership) -> Option<Event> {
+        let (_, author, post_id) = key;
         Some(Event::Post {
             address: canonical_address(membership, &self.local)?,
             hash: tracked.hash.to_string(),
@@ -170,14 +194,10 @@ impl ProgressTracker {
         if self.posts.get(&key).is_some_and(|post| post.hash != hash) {
             self.posts.remove(&key);
         }
-        let post = self.posts.entry(key).or_insert_with(|| Tracked {
-            hash,
-            content: intent.content.clone(),
-            is_genesis: false,
-            stage: PostStage::Recorded,
-            signed_by: Vec::new(),
-            stored_by: Vec::new(),
-        });
+        let post = self
+            .posts
+            .entry(key)
+            .or_insert_with(|| Tracked::new(intent, hash, PostStage::Recorded));
         post.is_genesis |= is_genesis;
         (key, post)
     }

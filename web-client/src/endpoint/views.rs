@@ -5,7 +5,7 @@ use conclave_conversation::engine::{
     ConversationStatus, ConversationView, RecoveryPhase, RecoveryState, Stall, WaitingFor,
 };
 use conclave_conversation::membership::Membership;
-use conclave_conversation::values::ConversationId;
+use conclave_conversation::values::{ConversationId, PostIntent};
 use conclave_crypto::AgentId;
 use serde_json::json;
 
@@ -19,6 +19,14 @@ impl Driver {
             && let Some(event) = self.progress.event(key, membership)
         {
             self.observer.emit(&event);
+        }
+    }
+
+    pub(super) fn report_preview(&self, id: &ConversationId, posts: &[PostIntent]) {
+        if let Some((address, membership)) = self.address_and_members(id) {
+            let event = |post| self.progress.preview_event(post, membership);
+            let posts = posts.iter().filter_map(event).collect();
+            self.observer.emit(&Event::Preview { address, posts });
         }
     }
 

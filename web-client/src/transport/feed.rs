@@ -26,6 +26,9 @@ extern "C" {
     #[wasm_bindgen(method)]
     fn peek(this: &JsFeed, reading: u64, after: u64) -> Option<JsEnvelope>;
 
+    #[wasm_bindgen(method, catch)]
+    async fn newest(this: &JsFeed, reading: u64) -> Result<JsValue, JsValue>;
+
     #[wasm_bindgen(method, js_name = isReadToHead)]
     fn is_read_to_head(this: &JsFeed, reading: u64) -> bool;
 
@@ -49,6 +52,9 @@ extern "C" {
 
     #[wasm_bindgen(method, getter, js_name = retryInMs)]
     fn retry_in_ms(this: &JsEvent) -> u32;
+
+    #[wasm_bindgen(method, getter)]
+    fn reading(this: &JsEvent) -> u64;
 
     /// `FeedEnvelope` in `ts/endpoint/owner/backlog.ts`.
     type JsEnvelope;
@@ -94,6 +100,8 @@ pub(crate) enum FeedEvent {
     Refused { detail: String },
     /// [`Feeds::take`] has envelopes again.
     Readable,
+    /// A feed has missed many envelopes.
+    Behind { reading: u64 },
 }
 
 /// The endpoint's subscription to all its feeds. Dropping it closes the subscription.
@@ -145,10 +153,22 @@ impl Feeds {
         })
     }
 
+    /// The feed that has this number, while it is watched.
+    pub(crate) fn feed_of(&self, reading: u64) -> Option<Feed> {
+        self.feeds.borrow().get(&reading).copied()
+    }
+
+    /// Returns the newest envelopes of a feed, oldest first. [`take`](Self::take) still returns them later.
+    pub(crate) async fn newest(&self, reading: u64) -> Result<Vec<Delivered>, JsValue> {
+        let envelopes: js_sys::Array = self.js.newest(reading).await?.unchecked_into();
+        let delivered = |js: JsValue| self.delivered(js.unchecked_ref());
+        Ok(envelopes.iter().filter_map(delivered).collect())
+    }
+
     fn delivered(&self, js: &JsEnvelope) -> Option<Delivered> {
         let reading = js.reading();
         Some(Delivered {
-            feed: *self.feeds.borrow().get(&reading)?,
+            feed: self.feed_of(reading)?,
             reading,
             data: js.payload(),
             position: js.sequence_id(),
@@ -191,6 +211,9 @@ fn parse(event: &JsEvent) -> FeedEvent {
             retry_in_ms: event.retry_in_ms(),
         },
         "readable" => FeedEvent::Readable,
+        "behind" => FeedEvent::Behind {
+            reading: event.reading(),
+        },
         _ => match event.instance().parse() {
             Ok(router_instance_id) => FeedEvent::Online { router_instance_id },
             Err(_) => FeedEvent::Refused {

@@ -9,7 +9,7 @@ import type { AgentAddress, Content } from "../rules/types.js";
 import type { AsyncReader } from "../rules/util/async_reader.js";
 import { Broadcast } from "../rules/util/broadcast.js";
 import { LiveState, MISSED } from "./owner/live_state.js";
-import type { RawPostEvent } from "./owner/messages.js";
+import type { RawPostEvent, Watcher } from "./owner/messages.js";
 import type { EndpointClient } from "./tabs/endpoint_client.js";
 
 /** @internal */
@@ -23,8 +23,7 @@ export class Events {
     const { log } = client;
     const stopWatching = client.watch((events) => {
       for (const raw of events) {
-        // Copied, so that a reader who changes an event can not change what other tabs get.
-        const event = raw.kind === "post" ? toPostEvent(raw, isLazy) : structuredClone(raw);
+        const event = copyOf(raw, isLazy);
         if (event.kind === "log") {
           log.forward(event);
           continue;
@@ -59,6 +58,13 @@ export class Events {
   state(): EndpointState {
     return this.#live.state();
   }
+}
+
+/** Copied, so that a reader who changes an event can not change what other tabs get. */
+function copyOf(raw: Parameters<Watcher>[0][number], isLazy: boolean) {
+  if (raw.kind === "post") return toPostEvent(raw, isLazy);
+  if (raw.kind === "preview") return { ...raw, posts: raw.posts.map((post) => toPostEvent(post, isLazy)) };
+  return structuredClone(raw);
 }
 
 /**

@@ -24,6 +24,7 @@ export type EndpointEvent =
   | QuotaEvent
   | MemberFullEvent
   | PostEvent
+  | PreviewEvent
   | StallEvent
   | StorageUseEvent
   | RoleEvent
@@ -216,6 +217,19 @@ export interface PostEvent extends Post {
   readonly votesNeeded: number;
 }
 
+/**
+ * The newest posts of a conversation in which this agent has missed many. Their authors have signed them, but the endpoint has not read up
+ * to them yet. Show them after all other posts, and **do not act on them**: they are not stored, and posts before them are still missing.
+ *
+ * A post leaves the preview when the endpoint reaches it.
+ */
+export interface PreviewEvent {
+  readonly kind: "preview";
+  readonly address: Address;
+  /** At most 12, oldest first, each with the stage `sent`. Empty when the preview has ended. */
+  readonly posts: readonly PostEvent[];
+}
+
 /** A conversation has stalled or resumed. A stall is reported after half a minute of waiting. */
 export interface StallEvent {
   readonly kind: "stall";
@@ -296,6 +310,8 @@ export interface EndpointState {
   readonly stalls: readonly StallEvent[];
   /** The posts that are not certified yet, of this agent and of others, in the order in which this agent met them. */
   readonly posts: readonly PostEvent[];
+  /** The newest posts of the conversations that are far behind. */
+  readonly previews: readonly PreviewEvent[];
 }
 
 /**

@@ -113,7 +113,7 @@ pub struct Engine {
     cache: Option<ConversationCache>,
     /// See [`Work::opened`].
     opened: u64,
-    /// Sends that wait for the Router, in order.
+    /// Sends that wait for the Router or for the end of a preview, in order.
     waiting: VecDeque<SendRequest>,
 }
 

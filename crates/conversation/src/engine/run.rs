@@ -55,6 +55,7 @@ impl Touched {
                 | TimerId::CacheTick
                 | TimerId::InvitationCursor,
             )
+            | Input::Newest(_)
             | Input::Choice(_)
             | Input::Forget(_)
             | Input::Cache(_)
@@ -123,9 +124,12 @@ impl Engine {
         match input {
             Input::RouterInstance { router_instance_id } => self.attach(router_instance_id, builder),
             Input::Delivered(delivered) => {
+                let feed = delivered.feed;
                 self.look_ahead(&delivered, unread, builder);
                 self.deliver(*delivered, builder);
+                self.trim_preview(feed, builder);
             }
+            Input::Newest(envelopes) => self.take_newest(&envelopes, builder),
             Input::FeedGap { conversation_id } => {
                 if self.ensure_loaded(&conversation_id, builder).is_ok() {
                     self.on_gap(&conversation_id, builder);
@@ -229,6 +233,7 @@ impl Engine {
 
     /// Carries what the input did in the conversations to the other parts, and reports what the conversations wait for.
     fn end_step(&mut self, touched: Touched, builder: &mut StepBuilder<'_>) {
+        self.bind_waiting(builder);
         self.run_load_checks(builder);
         self.follow_facts(builder);
         for id in self.shared.take_recovered() {

@@ -30,6 +30,7 @@ mod pacing;
 mod packing;
 mod pages;
 mod post_ids;
+mod previews;
 mod push_topics;
 mod quotas;
 mod reading;

@@ -19,7 +19,7 @@ use super::world::World;
 
 const FIVE: [&str; 5] = ["a1", "a2", "a3", "a4", "a5"];
 
-fn text(post: &PostIntent) -> String {
+pub(super) fn text(post: &PostIntent) -> String {
     match post.content.parts().as_slice() {
         [ContentPart::Text { text }] => text.clone(),
         other => panic!("{other:?}"),
@@ -32,7 +32,7 @@ fn open_texts(world: &World, member: usize, membership: &Membership) -> Vec<Stri
     posts.map(|post| text(post.intent)).collect()
 }
 
-fn certified_texts(world: &World, member: usize, membership: &Membership) -> Vec<String> {
+pub(super) fn certified_texts(world: &World, member: usize, membership: &Membership) -> Vec<String> {
     let entries = world.history(member, membership);
     entries
         .iter()
@@ -60,7 +60,7 @@ fn come_together(world: &mut World) {
     world.run_out();
 }
 
-fn post(world: &World, membership: &Membership, author: usize, id: u16, text: &str) -> PostIntent {
+pub(super) fn post(world: &World, membership: &Membership, author: usize, id: u16, text: &str) -> PostIntent {
     let mut bytes = [0; 32];
     bytes[..2].copy_from_slice(&id.to_be_bytes());
     PostIntent {
@@ -75,7 +75,7 @@ fn post(world: &World, membership: &Membership, author: usize, id: u16, text: &s
 }
 
 /// Publishes a notice that `sender` signed, without its engine.
-fn announce(world: &mut World, membership: &Membership, sender: usize, post: &PostIntent) {
+pub(super) fn announce(world: &mut World, membership: &Membership, sender: usize, post: &PostIntent) {
     let plaintext = Plaintext::Notice(Box::new(post.clone()));
     inject_plaintext(world, membership, sender, &plaintext.encode());
 }

@@ -383,6 +383,7 @@ impl World {
             Effect::Cache(event) => self.on_cache_event(event),
             Effect::Progress { .. }
             | Effect::Notice(_)
+            | Effect::Preview { .. }
             | Effect::Recovery { .. }
             | Effect::Stalled { .. }
             | Effect::Quota { .. }

@@ -168,7 +168,8 @@ class Line {
       .catch(endpoint.log.onFailure("reading a conversation", { conversation: address }));
     // Estimate: it only chooses what is shown.
     const last = reading && lastOf(reading.rows, endpoint.now());
-    if (reading !== undefined) await this.#place(reading, last);
+    // A post of a preview has no time of arrival yet.
+    if (reading !== undefined && !reading.hasPreview) await this.#place(reading, last);
     const members = reading?.members ?? (await people.membersOf(address));
     const others = members.filter((member) => !isOwn(member, endpoint));
     if (others.length === 0 || (reading !== undefined && hasOnlySignals(reading))) return undefined;

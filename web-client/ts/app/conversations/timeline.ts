@@ -6,7 +6,7 @@ import type { PostEvent } from "../../rules/events.js";
 import type { Address } from "../../rules/types.js";
 import { PageCache } from "./page_cache.js";
 import { endingOf, type Member } from "./rules/membership.js";
-import { inOrder, rowsOf, type ShownPost } from "./rules/rows.js";
+import { inOrder, rowsOf, type ShownPost, uncertifiedIn } from "./rules/rows.js";
 import type { Row } from "./rules/types.js";
 import { readable, unreadOf } from "./rules/unread.js";
 import type { Move } from "./rules/window.js";
@@ -22,6 +22,8 @@ export interface Reading {
   readonly total: number;
   /** The uncertified posts, also while `hasNewer` leaves out their rows. */
   readonly pending: readonly PostEvent[];
+  /** Whether the last rows are newer than posts that the endpoint has not read yet. */
+  readonly hasPreview: boolean;
   readonly members: readonly Member[];
   /** Whether retirements keep this agent from seeing another post certified. */
   readonly isEnded: boolean;
@@ -49,18 +51,20 @@ export class Timeline {
     const address = this.#address;
     const listed = (await catalog.get()).posts.get(address) ?? 0;
     // In this order, a post that is certified meanwhile is found twice, and not lost.
-    const pending = endpoint.state.posts.filter((post) => post.address === address);
-    const marks = await this.#services.unread.marksOf(address, pending.length > 0);
+    const { pending, preview } = uncertifiedIn(endpoint.state, address);
+    const uncertified = [...pending, ...preview];
+    const marks = await this.#services.unread.marksOf(address, uncertified.length > 0);
     const { entries, total, window } = await this.#pages.read(move, listed);
     const hasNewer = window.end < total;
     const members = await people.membersOf(address);
     // A device may be accepted during this read. Its rows and their unread count must appear in the same snapshot.
-    const posts = readable(inOrder(entries, hasNewer ? [] : pending), members);
+    const posts = readable(inOrder(entries, hasNewer ? [] : uncertified), members);
     const checks = await people.check(address, posts);
-    const arrivals = await this.#arrivalsOf(posts);
+    // A post of the preview is not stored yet, so its time comes later.
+    const arrivals = await this.#arrivalsOf(posts.filter((post) => !preview.some((unread) => unread === post)));
     // `Endpoint.forget` deletes deliveries without an event for each.
     const deliveries = total === 0 ? [] : readable(marks.deliveries, members);
-    const unread = unreadOf({ ...marks, deliveries }, pending, members, endpoint);
+    const unread = unreadOf({ ...marks, deliveries }, uncertified, members, endpoint);
     const ending = endingOf(members, endpoint.address, total)?.message;
     return {
       rows: rowsOf(posts, { viewer: endpoint, members, ending, checks, unread, arrivals }),
@@ -68,6 +72,7 @@ export class Timeline {
       hasNewer,
       total,
       pending,
+      hasPreview: preview.length > 0,
       members,
       isEnded: ending !== undefined,
       unread: unread.size,

@@ -18,6 +18,7 @@ import { SEEN, seenKey } from "../../rules/view_keys.js";
 import type { InboxCursor, PostReader } from "../posts/reader.js";
 import { kindOf } from "../users/rules/judgement.js";
 import { ALL, type Changes, only } from "./changes.js";
+import { uncertifiedIn } from "./rules/rows.js";
 import type { Arrival, ReadMarks } from "./rules/unread.js";
 
 /** The most hashes that are stored for one conversation. */
@@ -126,11 +127,12 @@ export class Unread {
 
   /** Acknowledges the posts that have a delivery by now, and stores the hashes of the others. */
   async #storeSeen(address: Address, hashes: ReadonlySet<string>): Promise<void> {
-    const pending = this.#endpoint.state.posts.filter((post) => post.address === address);
+    const { pending, preview } = uncertifiedIn(this.#endpoint.state, address);
+    const uncertified = [...pending, ...preview];
     const deliveries = (await this.#currentIndex()).of(address);
     const isRead = ({ hash }: { readonly hash: string }): boolean => hashes.has(hash);
-    const announced = pending.filter(isRead).map(({ hash }) => hash);
-    const open = new Set([...pending, ...deliveries].map(({ hash }) => hash));
+    const announced = uncertified.filter(isRead).map(({ hash }) => hash);
+    const open = new Set([...uncertified, ...deliveries].map(({ hash }) => hash));
     if (announced.length > 0)
       await this.#endpoint.values.update<string[]>(seenKey(address), (seen = []) => {
         const needed = seen.filter((hash, at) => open.has(hash) || at >= seen.length - SEEN_KEPT);

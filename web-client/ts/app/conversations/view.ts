@@ -16,7 +16,7 @@ import { addressesOf, isGroup } from "./rules/address.js";
 import { waitOf } from "./rules/awaited.js";
 import { LOADING } from "./rules/loading.js";
 import { checkMembership } from "./rules/membership.js";
-import { keyOf, parseKey } from "./rules/rows.js";
+import { keyOf, parseKey, uncertifiedIn } from "./rules/rows.js";
 import type { ConversationInvitation, ConversationSnapshot, Row } from "./rules/types.js";
 import { marksFor } from "./rules/unread.js";
 import type { Move } from "./rules/window.js";
@@ -162,7 +162,8 @@ export class View implements ConversationView {
   /** The move that shows the row with this key. */
   async #moveTo(key: string): Promise<Move> {
     const { endpoint } = this.#services;
-    if (endpoint.state.posts.some((post) => post.address === this.address && keyOf(post) === key)) return "newest";
+    const { pending, preview } = uncertifiedIn(endpoint.state, this.address);
+    if ([...pending, ...preview].some((post) => keyOf(post) === key)) return "newest";
     const named = parseKey(key);
     if (named === undefined) throw new ConclaveError("not-found", "this is not the `key` of a row");
     const { position } = await endpoint.proof(this.address, named.postId, { author: named.author });

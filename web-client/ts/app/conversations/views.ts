@@ -26,6 +26,7 @@ const FIRST_LINES = 25;
 function affectedBy(event: EndpointEvent): Affected | undefined {
   switch (event.kind) {
     case "post":
+    case "preview":
     case "quota":
     case "recovery":
     case "stall":

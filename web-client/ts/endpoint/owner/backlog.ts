@@ -53,6 +53,16 @@ export class Backlog {
     return this.#queues.has(reading);
   }
 
+  /** The bytes that a reading's queued envelopes count as. */
+  bytesOf(reading: bigint): number {
+    return this.#queues.get(reading)?.bytes ?? 0;
+  }
+
+  /** Returns a reading's queued envelopes, oldest first, and leaves them in the queue. */
+  queued(reading: bigint): FeedEnvelope[] {
+    return [...(this.#queues.get(reading)?.envelopes ?? [])];
+  }
+
   /** Queues an envelope. Returns whether its topic has room for another. */
   push(envelope: FeedEnvelope): boolean {
     const queue = this.#queues.get(envelope.reading) ?? { envelopes: [], bytes: 0 };
@@ -63,9 +73,10 @@ export class Backlog {
     return queue.bytes < this.#capacityBytes / TOPICS_TO_FILL && this.#bytes < this.#capacityBytes;
   }
 
-  /** Removes the oldest envelope of the next topic. */
-  take(): FeedEnvelope | undefined {
-    const [queue] = this.#queues.values();
+  /** Removes the oldest envelope of the next topic, other than that of the reading `skipped`. */
+  take(skipped?: bigint): FeedEnvelope | undefined {
+    const [first, second] = this.#queues.values();
+    const queue = skipped !== undefined && first === this.#queues.get(skipped) ? second : first;
     const envelope = queue?.envelopes.shift();
     if (queue === undefined || envelope === undefined) return undefined;
     queue.bytes -= bytesOf(envelope);
@@ -90,7 +101,7 @@ export class Backlog {
 
   /** Discards the envelopes of a reading. */
   drop(reading: bigint): void {
-    this.#bytes -= this.#queues.get(reading)?.bytes ?? 0;
+    this.#bytes -= this.bytesOf(reading);
     this.#queues.delete(reading);
   }
 }

@@ -8,25 +8,34 @@
  */
 import { callOnce, groups, TOPIC_BYTES_MAX, type Rpc, rpcOf } from "../backend/calls.js";
 import { configurationOf } from "../backend/configuration.js";
-import { topicToWire } from "../backend/envelopes.js";
+import { cursorToWire, topicToWire } from "../backend/envelopes.js";
 import { Interest } from "../backend/interest.js";
-import { GET_CONFIGURATION, QUERY_NEWEST } from "../backend/rpcs.js";
+import { GET_CONFIGURATION, QUERY, QUERY_NEWEST } from "../backend/rpcs.js";
 import { type Consumer, type Received, TopicReader } from "../backend/topic_reader.js";
-import type { Limits, Topic } from "../backend/types.js";
+import type { Limits, StoredEnvelope, Topic } from "../backend/types.js";
 import type { CallOptions, Connection } from "../transport/connection.js";
 import { RouterService } from "../transport/protobuf.js";
 import { isRetryable } from "../transport/retry.js";
-import { explain } from "../transport/status.js";
+import { CallFailure, explain } from "../transport/status.js";
 import { abortable } from "../../rules/util/abort.js";
 import { hexOf } from "../../rules/util/hex.js";
+import { KeyedQueue } from "../../rules/util/keyed_queue.js";
+import { startTimer } from "../time/timer.js";
 import { nextTask } from "../time/yield.js";
 import { Backlog, type FeedEnvelope } from "./backlog.js";
+import { findNewest, NEWEST_PAGE_MAX } from "./newest.js";
 
 /** Retryable failures in a row that are not reported as being offline (CONV-H15). */
 const QUIET_FAILURES_MAX = 3;
 
 /** After this many envelopes the reader yields. Otherwise the page's timers would wait until all queued frames are decoded. */
 const ENVELOPES_PER_TASK = 128;
+
+/** A topic is far behind once its queue has this many bytes of what it missed. That is 40 to 120 notices, or 4 posts of a group of four. */
+const BEHIND_BYTES = 64 * 1024;
+
+/** For how many milliseconds at most a topic's envelopes wait for the search for its newest. */
+const HOLD_MS = 500;
 
 export const GET_INSTANCE = rpcOf(RouterService.method.getInstance, ({ routerInstanceId }) => routerInstanceId);
 
@@ -39,7 +48,9 @@ export type FeedEvent =
   | { readonly kind: "offline"; readonly detail: string; readonly retryInMs: number }
   | { readonly kind: "refused"; readonly detail: string }
   /** `take` has envelopes again. */
-  | { readonly kind: "readable" };
+  | { readonly kind: "readable" }
+  /** A topic has missed many envelopes, so `newest` is worth a call. */
+  | { readonly kind: "behind"; readonly reading: bigint };
 
 /** The subscription of one endpoint. The listener is never called from inside a method, or after `close`. */
 export class Feed {
@@ -52,6 +63,14 @@ export class Feed {
   readonly #readings = new Map<Topic, bigint>();
   readonly #topics = new Map<bigint, Topic>();
   readonly #backlog: Backlog;
+  /** The readings that were reported as `behind`, each with the id of its topic's last envelope at that time. */
+  readonly #behind = new Map<bigint, bigint>();
+  /** The topics whose end was searched since the connection was last lost. A flood can stop and start a reading, but not cause more. */
+  readonly #searched = new Set<Topic>();
+  /** The searches run one by one, so that they take the memory of one. */
+  readonly #searches = new KeyedQueue<"all">();
+  /** The reading that `take` skips while its end is searched. Work on its older posts would delay the newest. */
+  #held: bigint | undefined;
   /** Wakes the topic reader when it waits for room. */
   #onRoom: (() => void) | undefined;
   #envelopesSinceYield = 0;
@@ -81,6 +100,8 @@ export class Feed {
         // The deployment may come back with other limits.
         this.#limits = undefined;
         this.#interest.forgetHeads();
+        this.#behind.clear();
+        this.#searched.clear();
         if (failures > QUIET_FAILURES_MAX || !isRetryable(end))
           this.#report({ kind: "offline", detail: explain(end), retryInMs });
       },
@@ -104,6 +125,7 @@ export class Feed {
     if (topic === undefined) return;
     this.#topics.delete(reading);
     this.#readings.delete(topic);
+    this.#behind.delete(reading);
     this.#backlog.drop(reading);
     this.#onRoom?.();
     this.#leave(topic);
@@ -111,7 +133,7 @@ export class Feed {
 
   /** Returns the next envelope. Each topic keeps its order, and the topics are served round robin. */
   take(): FeedEnvelope | undefined {
-    const envelope = this.#backlog.take();
+    const envelope = this.#backlog.take(this.#held);
     if (envelope === undefined) return undefined;
     const topic = this.#topics.get(envelope.reading);
     if (topic !== undefined && !this.#interest.has(topic) && !this.#backlog.has(envelope.reading)) {
@@ -125,6 +147,11 @@ export class Feed {
   /** Returns a topic's first queued envelope whose sequence id is above `after`. `take` still returns it later. */
   peek(reading: bigint, after: bigint): FeedEnvelope | undefined {
     return this.#backlog.peek(reading, after);
+  }
+
+  /** Returns the last envelopes of a topic that is `behind`, oldest first, or none. `take` still returns them later. */
+  newest(reading: bigint): Promise<readonly FeedEnvelope[]> {
+    return this.#searches.run("all", () => this.#search(reading));
   }
 
   /** Whether the connection is up, and every envelope that the topic is known to have was taken. */
@@ -188,7 +215,41 @@ export class Feed {
     return (early && (await abortable(early, options.signal))) ?? callOnce(this.#connection, rpc, {}, options);
   }
 
+  async #search(reading: bigint): Promise<readonly FeedEnvelope[]> {
+    const topic = this.#topics.get(reading);
+    const head = this.#behind.get(reading);
+    if (topic === undefined || head === undefined || this.#searched.has(topic) || this.isReadToHead(reading)) return [];
+    this.#searched.add(topic);
+    const instance = this.#instance;
+    const { signal } = this.#closed;
+    this.#held = reading;
+    const cancelTimer = startTimer(() => this.#release(reading), HOLD_MS);
+    try {
+      const newest = await findNewest(this.#backlog.queued(reading), head, async (after) => {
+        const limit = Math.min(NEWEST_PAGE_MAX, (await this.#readLimits(signal)).maxQueryLimit);
+        const queries = [cursorToWire({ topic, after })];
+        const { envelopes, hasMore } = await callOnce(this.#connection, QUERY, { queries, limit }, { signal });
+        return { envelopes: envelopes.map((stored) => this.#envelopeOf(stored, reading)), hasMore };
+      });
+      return instance === this.#instance ? newest : [];
+    } catch (thrown) {
+      // Expected: a lost connection, a rate limit, or an answer that is too large. The stream brings the same envelopes.
+      if (thrown instanceof CallFailure && (isRetryable(thrown.end) || thrown.end.code === "out-of-range")) return [];
+      throw thrown;
+    } finally {
+      cancelTimer();
+      // The engine must get the result first.
+      void nextTask().then(() => this.#release(reading));
+    }
+  }
+
+  #release(reading: bigint): void {
+    if (this.#held === reading) this.#held = undefined;
+    if (this.#backlog.has(reading)) this.#report({ kind: "readable" });
+  }
+
   #rewind(): void {
+    this.#behind.clear();
     for (const [topic, reading] of this.#readings) {
       this.#backlog.drop(reading);
       this.#interest.remove(topic);
@@ -215,20 +276,27 @@ export class Feed {
 
   #receive(received: readonly Received[]): void {
     this.#envelopesSinceYield += received.length;
-    const wasEmpty = this.#backlog.isEmpty;
-    for (const {
-      stored: { meta, envelope },
-    } of received) {
-      const { topic, sequenceId, serverNs, expiryNs } = meta;
+    const mayBeIdle = this.#backlog.isEmpty || this.#held !== undefined;
+    const behind: bigint[] = [];
+    for (const { stored, registration } of received) {
+      const { topic, head = 0n } = registration;
       const reading = this.#readings.get(topic);
       if (reading === undefined || !this.#interest.has(topic)) continue;
-      const payload =
-        envelope?.kind === "group-message" || envelope?.kind === "welcome" ? envelope.data : new Uint8Array();
-      const storedMs = Number(serverNs / 1_000_000n) - this.#connection.clockOffsetMs;
-      if (!this.#backlog.push({ reading, instance: this.#instance, sequenceId, serverNs, storedMs, expiryNs, payload }))
-        this.#leave(topic);
+      if (!this.#backlog.push(this.#envelopeOf(stored, reading))) this.#leave(topic);
+      const isBehind = stored.meta.sequenceId <= head && this.#backlog.bytesOf(reading) >= BEHIND_BYTES;
+      if (!isBehind || this.#behind.has(reading)) continue;
+      this.#behind.set(reading, head);
+      behind.push(reading);
     }
-    if (wasEmpty && !this.#backlog.isEmpty) this.#report({ kind: "readable" });
+    for (const reading of behind) this.#report({ kind: "behind", reading });
+    if (mayBeIdle && !this.#backlog.isEmpty) this.#report({ kind: "readable" });
+  }
+
+  #envelopeOf({ meta: { sequenceId, serverNs, expiryNs }, envelope }: StoredEnvelope, reading: bigint): FeedEnvelope {
+    const payload =
+      envelope?.kind === "group-message" || envelope?.kind === "welcome" ? envelope.data : new Uint8Array();
+    const storedMs = Number(serverNs / 1_000_000n) - this.#connection.clockOffsetMs;
+    return { reading, instance: this.#instance, sequenceId, serverNs, storedMs, expiryNs, payload };
   }
 
   #report(event: FeedEvent): void {

@@ -34,6 +34,7 @@ describe("the present of an endpoint", () => {
       quotas: [],
       stalls: [stall],
       posts: [post("stored")],
+      previews: [],
     });
     live.take(post("certified"));
     live.take({ ...unavailable, state: "ready", detail: null });

@@ -3,15 +3,17 @@
  * subject. Finished subjects (a ready conversation, a certified post) are dropped, so memory use depends only on the work in progress.
  * It does no I/O.
  */
-import type { EndpointEvent, EndpointState, PostEvent } from "../../rules/events.js";
+import type { EndpointEvent, EndpointState, PostEvent, PreviewEvent } from "../../rules/events.js";
 
 /** The state never looks at a post's content. The tab that runs the engine, the store's *owner*, keeps that as JSON text. */
 type AnyPostEvent = Omit<PostEvent, "content">;
 
-type OtherEvent = Exclude<EndpointEvent, PostEvent>;
+type OtherEvent = Exclude<EndpointEvent, PostEvent | PreviewEvent>;
+
+type PreviewWith<P> = Omit<PreviewEvent, "posts"> & { readonly posts: readonly P[] };
 
 /** An `EndpointEvent` whose posts have the type `P`. */
-export type EventWith<P> = OtherEvent | P;
+export type EventWith<P> = OtherEvent | P | PreviewWith<P>;
 
 const CONNECTING = { kind: "connection", state: "connecting", since: 0, detail: null, nextAttemptAt: null } as const;
 
@@ -35,13 +37,15 @@ function isAtRest(event: EventWith<AnyPostEvent>): boolean {
     (event.kind === "invitation" && !event.isWaiting) ||
     (event.kind === "quota" && event.usedUpBy === null) ||
     (event.kind === "member-full" && !event.isFull) ||
+    (event.kind === "preview" && event.posts.length === 0) ||
     (event.kind === "post" && event.stage === "certified") ||
     ((event.kind === "recovery" || event.kind === "stall") && event.waits === null)
   );
 }
 
 /** Returns the event that ends the wait which `event` reports, if it reports one. */
-function endOf(event: EventWith<AnyPostEvent>): OtherEvent[] {
+function endOf(event: EventWith<AnyPostEvent>): EventWith<never>[] {
+  if (event.kind === "preview") return [{ ...event, posts: [] }];
   if (event.kind === "recovery" || event.kind === "stall") return [{ ...event, waits: null }];
   if (event.kind === "limit") return [{ ...event, retryAt: null }];
   if (event.kind === "invitation") return [{ ...event, isWaiting: false }];
@@ -104,7 +108,10 @@ export class LiveState<P extends AnyPostEvent = PostEvent> {
   }
 
   /** Returns the current events as one object. */
-  state(): Omit<EndpointState, "posts"> & { readonly posts: readonly P[] } {
+  state(): Omit<EndpointState, "posts" | "previews"> & {
+    readonly posts: readonly P[];
+    readonly previews: readonly PreviewWith<P>[];
+  } {
     const current = this.current();
     // Hundreds of posts may wait, and a view asks for the state several times at each change.
     const others = current.filter(({ kind }) => kind !== "post");
@@ -121,6 +128,7 @@ export class LiveState<P extends AnyPostEvent = PostEvent> {
       quotas: ofKind(others, "quota", "member-full"),
       stalls: ofKind(others, "stall"),
       posts: current.filter((event): event is P => event.kind === "post"),
+      previews: others.filter((event): event is PreviewWith<P> => event.kind === "preview"),
     };
   }
 }

@@ -28,6 +28,8 @@ function entryOf(event: EndpointEvent, own: AgentAddress): EventLine | undefined
       return event.author === own
         ? ["debug", `own post ${event.stage}`, { conversation, post: event.postId }]
         : ["debug", `incoming post ${event.stage}`, { conversation, post: event.postId, from: event.author }];
+    case "preview":
+      return ["debug", event.posts.length > 0 ? "preview shown" : "preview ended", { conversation }];
     case "connection":
       return ["info", event.state, { reason: event.detail }];
     case "role":

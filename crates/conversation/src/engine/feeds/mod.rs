@@ -22,6 +22,7 @@ use crate::binding::{FRAME_BYTES_MAX, INVITATION_BYTES_MAX};
 use crate::engine::io::limits::{REMEMBERED_OPENED_MAX, STOPPED_READER_BYTES};
 use crate::engine::io::{Delivered, Effect, Feed, StepBuilder, TimerId, take};
 use crate::store::rows::{StoredBucket, TransportCursorRow};
+use crate::values::{ConversationId, PostIntent};
 
 pub(crate) use self::downloads::Payer;
 pub(crate) use self::scanner::Scanner;
@@ -34,6 +35,8 @@ struct Reader {
     /// `None` if the feed's downloads are not limited.
     payer: Option<Payer>,
     scanner: Scanner,
+    /// The posts that are shown before they are read, oldest first, each with the position of its envelope.
+    preview: Vec<(u64, PostIntent)>,
 }
 
 /// Something that a reader has opened.
@@ -107,6 +110,29 @@ impl Feeds {
         Some(&mut self.readers.get_mut(&feed)?.scanner)
     }
 
+    /// The posts that a conversation shows before they are read. They end with its reader.
+    pub(crate) fn preview(&self, id: ConversationId) -> &[(u64, PostIntent)] {
+        let reader = self.readers.get(&Feed::Conversation(id));
+        reader.map_or(&[], |reader| &reader.preview)
+    }
+
+    /// Replaces those posts if the conversation is read, and reports a change.
+    pub(crate) fn set_preview(
+        &mut self,
+        conversation_id: ConversationId,
+        preview: Vec<(u64, PostIntent)>,
+        builder: &mut StepBuilder<'_>,
+    ) {
+        let reader = self.readers.get_mut(&Feed::Conversation(conversation_id));
+        if let Some(reader) = reader.filter(|reader| reader.preview != preview) {
+            builder.effect(Effect::Preview {
+                conversation_id,
+                posts: preview.iter().map(|(_, post)| post.clone()).collect(),
+            });
+            reader.preview = preview;
+        }
+    }
+
     /// Asks the shell to read a feed after its cursor, unless its payer is paused. A feed that is read keeps its reader.
     pub(crate) fn start(
         &mut self,
@@ -120,15 +146,13 @@ impl Feeds {
             return;
         }
         let reading = self.reading(feed).unwrap_or_else(|| take(&mut self.next_reading));
-        let scanner = self.scanner_mut(feed).map(std::mem::take).unwrap_or_default();
-        self.readers.insert(
-            feed,
-            Reader {
-                reading,
-                payer,
-                scanner,
-            },
-        );
+        let reader = self.readers.entry(feed).or_insert_with(|| Reader {
+            reading,
+            payer,
+            scanner: Scanner::default(),
+            preview: Vec::new(),
+        });
+        reader.payer = payer;
         builder.effect(Effect::Watch {
             feed,
             topic,
@@ -138,6 +162,9 @@ impl Feeds {
     }
 
     fn close(&mut self, feed: Feed, builder: &mut StepBuilder<'_>) {
+        if let Feed::Conversation(id) = feed {
+            self.set_preview(id, Vec::new(), builder);
+        }
         if self.readers.remove(&feed).is_some() {
             builder.effect(Effect::Unwatch { feed });
         }

@@ -27,7 +27,6 @@ impl Engine {
         self.feeds.stop_all(builder);
         self.start_reading(Feed::Invitations, builder);
         self.open_topics(self.topics.iter().map(Watched::id).collect(), builder);
-        self.bind_waiting(builder);
     }
 
     fn on_reconnected(&mut self, builder: &mut StepBuilder<'_>) {

@@ -80,7 +80,7 @@ fn search(
     opened
 }
 
-fn messages_in(envelope: &Delivered, keys: &TopicKeys) -> Vec<HintedMessage> {
+pub(super) fn messages_in(envelope: &Delivered, keys: &TopicKeys) -> Vec<HintedMessage> {
     match keys
         .open(&envelope.data)
         .and_then(|content| TopicContent::parse(&content))

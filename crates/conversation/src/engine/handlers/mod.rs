@@ -7,6 +7,7 @@
 //! | - | - |
 //! | `receiving` | a delivered envelope: opens it, and passes its content on |
 //! | `look_ahead` | the envelopes behind that one, which may contain missed records |
+//! | `preview` | the newest envelopes of a feed that is far behind, whose posts are shown early |
 //! | `invitations` | invitations, secrets and topic signatures |
 //! | `notices` | notices and nudges |
 //! | `sends` | the owner's posts |
@@ -23,6 +24,7 @@ mod forgetting;
 mod invitations;
 mod look_ahead;
 mod notices;
+mod preview;
 mod publishing;
 mod receiving;
 mod sends;

@@ -49,7 +49,7 @@ impl Engine {
     }
 
     /// Whether a post is certified, is an unfinished local post, or has an open notice.
-    fn has_met(&self, id: &ConversationId, author: AgentId, post_id: PostId) -> bool {
+    pub(super) fn has_met(&self, id: &ConversationId, author: AgentId, post_id: PostId) -> bool {
         self.conversations.get(id).is_some_and(|conversation| {
             conversation.ordinal_of(author, post_id).is_some()
                 || (author == self.shared.local_id() && conversation.unfinished_post(post_id).is_some())

@@ -1,13 +1,14 @@
 //! Handles the host's sends: checks the owner's blocks, and binds their posts.
 //!
 //! A post to a stored conversation is bound at once, also before the Router is reached. A first post waits for the
-//! Router, because a new conversation is anchored at the Router's instance.
+//! Router, because a new conversation is anchored at the Router's instance. Among two or three members, a post also waits
+//! for the end of a preview.
 
 use conclave_crypto::{AgentId, WireVersion};
 
 use crate::engine::Engine;
 use crate::engine::io::limits::UNFINISHED_SENDS_MAX;
-use crate::engine::io::timing::{ATTACH_WAIT_MS, DELIVERY_WAIT_MS};
+use crate::engine::io::timing::{ATTACH_WAIT_MS, DELIVERY_WAIT_MS, PREVIEW_WAIT_MS};
 use crate::engine::io::{RequestId, SendError, SendRequest, StepBuilder, TimerId};
 use crate::engine::protocol::Conversation;
 use crate::membership::Membership;
@@ -24,21 +25,39 @@ impl Engine {
             Ok(true) => return builder.sent(request.request_id, Err(SendError::Forgotten)),
             Err(error) => return builder.sent(request.request_id, Err(SendError::Unloadable(error))),
         }
-        if self.shared.instance().is_some() || self.conversations.contains_key(id) {
+        if !self.must_wait(&request.membership) {
             return self.bind(request, builder);
         }
         if self.waiting.len() >= UNFINISHED_SENDS_MAX {
             let result = Err(SendError::TooManyUnfinished);
             return builder.sent(request.request_id, result);
         }
-        let at_ms = builder.now_ms + ATTACH_WAIT_MS;
-        builder.set_timer(TimerId::Attach(request.request_id), at_ms);
+        let is_stored = self.conversations.contains_key(id);
+        let wait_ms = if is_stored {
+            PREVIEW_WAIT_MS
+        } else {
+            ATTACH_WAIT_MS
+        };
+        builder.set_timer(TimerId::Attach(request.request_id), builder.now_ms + wait_ms);
         self.waiting.push_back(request);
     }
 
-    /// Binds the sends that waited for the Router.
-    pub(super) fn bind_waiting(&mut self, builder: &mut StepBuilder<'_>) {
-        for request in std::mem::take(&mut self.waiting) {
+    fn must_wait(&self, membership: &Membership) -> bool {
+        let id = membership.conversation_id();
+        if !self.conversations.contains_key(id) {
+            return self.shared.instance().is_none();
+        }
+        // The order rule of `notices` knows only stored notices, and the post may answer one that is in the preview.
+        membership.quorum() == membership.len() && !self.feeds.preview(*id).is_empty()
+    }
+
+    /// Binds the sends that need not wait any more.
+    pub(crate) fn bind_waiting(&mut self, builder: &mut StepBuilder<'_>) {
+        let (waiting, ready) = std::mem::take(&mut self.waiting)
+            .into_iter()
+            .partition(|request| self.must_wait(&request.membership));
+        self.waiting = waiting;
+        for request in ready {
             builder.cancel_timer(TimerId::Attach(request.request_id));
             self.send(request, builder);
         }
@@ -49,7 +68,13 @@ impl Engine {
             .waiting
             .iter()
             .position(|waiting| waiting.request_id == request_id);
-        if index.and_then(|index| self.waiting.remove(index)).is_some() {
+        let Some(index) = index else { return };
+        let id = *self.waiting[index].membership.conversation_id();
+        if self.conversations.contains_key(&id) {
+            // The unread envelopes do not come. A post must still be stored without a connection.
+            self.feeds.set_preview(id, Vec::new(), builder);
+        } else {
+            self.waiting.remove(index);
             builder.sent(request_id, Err(SendError::NetworkUnavailable));
         }
     }

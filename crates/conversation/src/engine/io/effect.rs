@@ -310,6 +310,14 @@ pub enum Effect {
     /// Another member announced a post. The host may show it, but **must not act on it**: it is not certified, and may
     /// never be. After a restart, [`Engine::open_posts`](crate::engine::Engine::open_posts) has it.
     Notice(Box<PostIntent>),
+    /// The newest posts of a conversation that is far behind. The host may show them after all others, but **must not act
+    /// on them**. They are not stored. A post leaves the preview when the engine reaches it, after the effects about it.
+    Preview {
+        /// The conversation.
+        conversation_id: ConversationId,
+        /// Oldest first. They replace the earlier ones, and none ends the preview.
+        posts: Vec<PostIntent>,
+    },
     /// A post reached a new stage.
     Progress {
         /// Its conversation.

@@ -63,7 +63,7 @@ pub enum TimerId {
     Resend(ConversationId),
     /// The next attempt to send a conversation's bundle.
     Drain(ConversationId),
-    /// The timeout of a send that waits for a connection to the Router.
+    /// The timeout of a send that waits for a connection to the Router, or for the end of a preview.
     Attach(RequestId),
     /// The timeout for the Router to accept a bound send's envelopes.
     Delivery(ConversationId, RequestId),
@@ -157,6 +157,9 @@ pub enum Input {
     },
     /// An envelope arrived on a feed.
     Delivered(Box<Delivered>),
+    /// The newest envelopes of one feed that is far behind, oldest first. Their posts become a
+    /// [`Preview`](super::Effect::Preview). Each envelope must still be [`Delivered`](Self::Delivered) in its turn.
+    Newest(Vec<Delivered>),
     /// Messages between a conversation's cursor and the next delivered message may have expired.
     FeedGap {
         /// The conversation.

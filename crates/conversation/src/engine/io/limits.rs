@@ -177,6 +177,9 @@ pub const LOOK_AHEAD_BYTES_MAX: usize = 2 << 20;
 /// One step searches no further envelope after opening this many messages. Without a liar it needs two.
 pub const LOOK_AHEAD_OPENED_MAX: usize = 4;
 
+/// Maximum messages that are opened for a preview, and so maximum posts in it. They fill a phone's screen.
+pub const PREVIEW_OPENED_MAX: usize = 12;
+
 /// How many records that were applied early are remembered. Messages about an older one are opened.
 pub const EARLY_RECORDS_MAX: usize = 1_024;
 

@@ -80,6 +80,9 @@ pub const RECONNECT_MAX_MS: u64 = 5_000;
 /// How long the first post of a conversation waits for a connection to the Router.
 pub const ATTACH_WAIT_MS: u64 = 45_000;
 
+/// How long a post among two or three members waits for the end of a preview.
+pub const PREVIEW_WAIT_MS: u64 = 5_000;
+
 /// How long the Router may leave a publish unconfirmed before the sends behind it stop waiting. Their posts continue.
 pub const DELIVERY_WAIT_MS: u64 = 10_000;
 

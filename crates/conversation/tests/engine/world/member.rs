@@ -9,7 +9,7 @@ use conclave_conversation::engine::{
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::{MemoryStore, Read};
 use conclave_conversation::test_support::{self, Agent, router_instance};
-use conclave_conversation::values::{ConversationId, PostId};
+use conclave_conversation::values::{ConversationId, PostId, PostIntent};
 use conclave_crypto::randomness::SeededRandomness;
 use conclave_crypto::{AgentId, RouterInstanceId, WIRE_VERSION, WireVersion, WireVersions};
 
@@ -66,6 +66,8 @@ pub(crate) struct Member {
     pub(crate) sent: BTreeMap<RequestId, Result<SentPost, SendError>>,
     pub(crate) bound: BTreeMap<RequestId, PostId>,
     pub(crate) progress: Vec<(PostId, Stage)>,
+    /// The posts of the last preview.
+    pub(crate) preview: Vec<PostIntent>,
     pub(crate) ignored: Vec<Ignored>,
     pub(crate) status: BTreeMap<ConversationId, ConversationStatus>,
     pub(crate) fatal: Option<Fatal>,
@@ -105,6 +107,7 @@ impl Member {
             sent: BTreeMap::new(),
             bound: BTreeMap::new(),
             progress: Vec::new(),
+            preview: Vec::new(),
             ignored: Vec::new(),
             status: BTreeMap::new(),
             fatal: None,
@@ -168,6 +171,7 @@ impl Member {
             }
             Effect::Deliver(delivery) => self.delivered.push(delivery),
             Effect::Acknowledged { .. } | Effect::Notice(_) => {}
+            Effect::Preview { posts, .. } => self.preview = posts,
             Effect::Progress { post_id, stage, .. } => self.progress.push((post_id, stage)),
             Effect::ConversationState {
                 conversation_id,

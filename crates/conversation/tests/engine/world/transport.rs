@@ -9,7 +9,7 @@ use super::router::Ordered;
 use super::{Member, World};
 
 /// The envelopes that wait at a member's shell.
-pub(crate) struct Waiting(Vec<Delivered>);
+pub(crate) struct Waiting(pub(crate) Vec<Delivered>);
 
 impl Unread for Waiting {
     fn after(&self, reading: u64, position: u64) -> Option<Delivered> {

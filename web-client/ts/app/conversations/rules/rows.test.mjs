@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { hasOnlySignals, lastOf, latestAfter, sortingTime } from "./list.ts";
-import { afterOf, inOrder, parseKey, rowsOf } from "./rows.ts";
+import { afterOf, inOrder, parseKey, rowsOf, uncertifiedIn } from "./rows.ts";
 import { marksFor, unreadOf } from "./unread.ts";
 import { moved } from "./window.ts";
 import { reportMessages } from "../../evidence/messages.ts";
@@ -236,4 +236,14 @@ test("no author stays on top of the list by a false time, or sinks a conversatio
   assert.equal(latestAfter(first, { hash: "b", at: undefined }, 2, 500).time, 500);
   assert.deepEqual([sortingTime(first, true), sortingTime(undefined, false)], [100, 0]);
   assert.ok(sortingTime(undefined, true) > Date.now());
+});
+
+test("a preview has only the posts of its conversation that the endpoint has not read, whatever text it gave them", () => {
+  const read = post("read", { address: BOB });
+  const newest = post("newest", { address: BOB });
+  const previews = [
+    { address: "agent:carl", posts: [post("elsewhere")] },
+    { address: BOB, posts: [{ ...read, content: textPart("another text") }, newest] },
+  ];
+  assert.deepEqual(uncertifiedIn({ posts: [read], previews }, BOB), { pending: [read], preview: [newest] });
 });

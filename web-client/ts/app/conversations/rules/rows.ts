@@ -6,8 +6,8 @@
  */
 import { readContent, readContext } from "../../../rules/content/read.js";
 import { joinedText, shownParts } from "../../../rules/content/text.js";
-import type { PostEvent } from "../../../rules/events.js";
-import type { AgentAddress, Content, HistoryEntry, Post } from "../../../rules/types.js";
+import type { EndpointState, PostEvent } from "../../../rules/events.js";
+import type { Address, AgentAddress, Content, HistoryEntry, Post } from "../../../rules/types.js";
 import { type DeviceCheck, kindOf } from "../../users/rules/judgement.js";
 import { isOwn, type Member, partyOfMember, type Viewer } from "./membership.js";
 import type { Row } from "./types.js";
@@ -55,6 +55,17 @@ export function parseKey(key: string): { author: AgentAddress; postId: string; p
   const [, author, postId, position] = /^(agent:[a-z0-9-]+) (\S+)(?: (\d{1,15}))?$/.exec(key) ?? [];
   if (author === undefined || postId === undefined) return undefined;
   return { author: author as AgentAddress, postId, ...(position !== undefined && { position: Number(position) }) };
+}
+
+/** A conversation's uncertified posts: those that the endpoint has read, and the newest of those that it has not reached yet. */
+export function uncertifiedIn(
+  { posts, previews }: Pick<EndpointState, "posts" | "previews">,
+  address: Address,
+): { pending: PostEvent[]; preview: PostEvent[] } {
+  const pending = posts.filter((post) => post.address === address);
+  const newest = previews.find((preview) => preview.address === address)?.posts ?? [];
+  const read = new Set(newest.length > 0 ? pending.map(keyOf) : []);
+  return { pending, preview: newest.filter((post) => !read.has(keyOf(post))) };
 }
 
 /** Puts the uncertified posts behind the history. They were read before it, so some may be in it by now. */

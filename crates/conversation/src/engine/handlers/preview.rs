@@ -1,0 +1,124 @@
+//! Shows a member that is far behind the newest posts before it has read up to them (decision 0032). Start at
+//! `take_newest`.
+//!
+//! A preview is only for display. It stores nothing and moves no cursor, so each post still takes the usual path later.
+
+use super::look_ahead::messages_in;
+use crate::binding::{Hint, HintedMessage};
+use crate::engine::Engine;
+use crate::engine::io::limits::{LOOK_AHEAD_BYTES_MAX, LOOK_AHEAD_ENVELOPES_MAX, PREVIEW_OPENED_MAX};
+use crate::engine::io::{Delivered, Feed, StepBuilder};
+use crate::engine::notices::notice_bytes;
+use crate::values::{ConversationId, DirectPacket, Plaintext, PostIntent};
+use crate::verification::verify_intent;
+
+impl Engine {
+    /// Whether [`Input::Newest`](crate::engine::Input::Newest) would use the newest envelopes of a feed.
+    ///
+    /// Strangers get no preview, because their envelopes are paced. A lazy engine shows no page.
+    pub fn may_preview(&self, feed: Feed) -> bool {
+        let Feed::Conversation(id) = feed else {
+            return false;
+        };
+        !self.is_lazy() && self.conversations.contains_key(&id) && !self.is_strangers(feed)
+    }
+
+    /// Replaces a conversation's preview with the newest unknown posts in `envelopes`.
+    pub(crate) fn take_newest(&mut self, envelopes: &[Delivered], builder: &mut StepBuilder<'_>) {
+        let Some(last) = envelopes.last() else { return };
+        let feed @ Feed::Conversation(id) = last.feed else {
+            return;
+        };
+        if !self.may_preview(feed)
+            || self.reading(feed) != Some(last.reading)
+            || self.shared.instance() != Some(last.router_instance_id)
+        {
+            return;
+        }
+        let mut posts: Vec<(u64, PostIntent)> = Vec::new();
+        for (position, message) in self.candidates(id, envelopes) {
+            self.opened += 1;
+            if let Some(post) = self.open_post(&id, &message, builder.now_ms)
+                && !posts.iter().any(|(_, newer)| is_same_post(newer, &post))
+            {
+                posts.insert(0, (position, post));
+            }
+        }
+        self.feeds.set_preview(id, posts, builder);
+    }
+
+    /// The unread messages to open, the newest post first, each with the position of its envelope.
+    ///
+    /// Proposals come after all notices. They matter if an author queued many posts: their notices all left at once, and
+    /// are then far from the topic's end.
+    fn candidates(&self, id: ConversationId, envelopes: &[Delivered]) -> Vec<(u64, HintedMessage)> {
+        let Some(keys) = self.topic_keys(&id) else {
+            return Vec::new();
+        };
+        let (mut notices, mut proposals, mut bytes) = (Vec::new(), Vec::new(), 0);
+        for envelope in envelopes.iter().rev().take(LOOK_AHEAD_ENVELOPES_MAX) {
+            if notices.len() >= PREVIEW_OPENED_MAX
+                || bytes >= LOOK_AHEAD_BYTES_MAX
+                || self.has_read(id, envelope.position)
+            {
+                break;
+            }
+            bytes += envelope.data.len();
+            for message in messages_in(envelope, keys).into_iter().rev() {
+                match message.hint() {
+                    Hint::Notice(author, post_id) if !self.has_met(&id, author, post_id) => {
+                        notices.push((envelope.position, message));
+                    }
+                    Hint::Proposal(_) => proposals.push((envelope.position, message)),
+                    _ => {}
+                }
+            }
+        }
+        notices.append(&mut proposals);
+        notices.truncate(PREVIEW_OPENED_MAX);
+        notices
+    }
+
+    /// Returns the post in a notice or a proposal, if a notice of it would be kept. An invalid message is left to the usual
+    /// path, which reports it and charges for it.
+    fn open_post(&self, id: &ConversationId, message: &HintedMessage, now_ms: u64) -> Option<PostIntent> {
+        let (membership, local) = (self.conversations.get(id)?.membership(), self.shared.local());
+        let outer = message.open(membership, &local.card, &local.key, &local.live);
+        let outer = outer.ok()?;
+        let post: &PostIntent = match &outer.plaintext {
+            Plaintext::Notice(post) => post,
+            Plaintext::Packet(DirectPacket::ActionProposal(proposal)) => proposal.action.post_intent(),
+            _ => return None,
+        };
+        let author = post.author_agent_id;
+        let is_shown = author == outer.sender
+            && author != self.shared.local_id()
+            && verify_intent(post, membership).is_ok()
+            && !self.has_met(id, author, post.post_id)
+            && self.has_room_for_notice(id, author, notice_bytes(post), now_ms);
+        is_shown.then(|| post.clone())
+    }
+
+    /// Removes the posts from a feed's preview that the usual path has stored, or has passed without storing them.
+    pub(crate) fn trim_preview(&mut self, feed: Feed, builder: &mut StepBuilder<'_>) {
+        let Feed::Conversation(id) = feed else { return };
+        let is_ahead = |(position, post): &&(u64, PostIntent)| {
+            !self.has_read(id, *position) && !self.has_met(&id, post.author_agent_id, post.post_id)
+        };
+        let posts = self.feeds.preview(id);
+        if !posts.iter().all(|post| is_ahead(&post)) {
+            let ahead = posts.iter().filter(is_ahead).cloned().collect();
+            self.feeds.set_preview(id, ahead, builder);
+        }
+    }
+
+    fn has_read(&self, id: ConversationId, position: u64) -> bool {
+        let cursor = |instance| self.feeds.cursors().read_up_to(Feed::Conversation(id), instance);
+        let read_up_to = self.shared.instance().and_then(cursor);
+        read_up_to.is_some_and(|read| position <= read)
+    }
+}
+
+fn is_same_post(one: &PostIntent, other: &PostIntent) -> bool {
+    one.author_agent_id == other.author_agent_id && one.post_id == other.post_id
+}

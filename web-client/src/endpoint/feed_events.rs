@@ -1,0 +1,53 @@
+//! Passes the subscription's events and envelopes to the engine.
+
+use conclave_conversation::engine::{Feed, Input};
+
+use super::driver::{Driver, Message};
+use crate::codes::Code;
+use crate::failure::Failure;
+use crate::transport::{FeedEnvelope, FeedEvent};
+
+impl Driver {
+    pub(super) fn on_feed_event(&mut self, event: FeedEvent) -> Result<(), Failure> {
+        match event {
+            FeedEvent::Online { router_instance_id } => {
+                self.observer.online();
+                self.on_connected(router_instance_id);
+            }
+            FeedEvent::Offline { detail, retry_in_ms } => self.observer.offline(&detail, retry_in_ms),
+            FeedEvent::Refused { detail } => {
+                return Err(Failure::new(Code::Unknown, detail));
+            }
+            FeedEvent::Behind { reading } => self.fetch_newest(reading),
+            // It only wakes the loop, which then takes the envelopes.
+            FeedEvent::Readable => {}
+        }
+        Ok(())
+    }
+
+    pub(super) fn on_envelope(&mut self, FeedEnvelope { delivered, kept }: FeedEnvelope) {
+        if !self.engine.is_lazy() {
+            self.mark_feeds_read();
+        }
+        self.traffic.on_envelope(self.engine.is_strangers(delivered.feed));
+        if delivered.feed != Feed::Invitations {
+            self.gap_detector.see_envelope(kept.0, kept.1);
+        }
+        self.handle(Input::Delivered(delivered));
+    }
+
+    /// Gets the newest envelopes of a feed that is far behind, if the engine would show their posts.
+    fn fetch_newest(&self, reading: u64) {
+        let feed = self.feeds.feed_of(reading);
+        if !feed.is_some_and(|feed| self.engine.may_preview(feed)) {
+            return;
+        }
+        let (feeds, inbox, observer) = (self.feeds.clone(), self.inbox.clone(), self.observer.clone());
+        self.scope.spawn(async move {
+            match feeds.newest(reading).await {
+                Ok(envelopes) => inbox.send(Message::Input(Input::Newest(envelopes))),
+                Err(error) => observer.log_js_failure("fetching the newest posts", error),
+            }
+        });
+    }
+}
