@@ -11,6 +11,12 @@ use crate::{random::Random, simulation::name_of};
 pub trait FaultKind: Copy + PartialEq + ValueEnum {
     /// The probability of this fault, in thousandths, at a `strength` from 1 to 100.
     fn rate(self, strength: u64) -> u64;
+
+    /// Whether each seed draws a rate for this kind. Any other kind is on whenever it is allowed, and takes none of the
+    /// run's random numbers.
+    fn has_rate(self) -> bool {
+        true
+    }
 }
 
 /// The kinds a simulation may inject: `all`, `none`, or names joined by commas.
@@ -28,6 +34,11 @@ impl<K: FaultKind> FaultSet<K> {
     #[must_use]
     pub fn none() -> Self {
         Self(Vec::new())
+    }
+
+    /// Whether a kind may be injected.
+    pub(crate) fn allows(&self, kind: K) -> bool {
+        self.0.contains(&kind)
     }
 
     /// The value of `--faults` that gives this set. `None` for the default.
@@ -75,11 +86,15 @@ impl<K: FaultKind> Rates<K> {
             (*kind, if is_on { kind.rate(strength) } else { 0 })
         };
         // Consume random numbers for every kind, so that excluding one does not change the others' rates.
-        let sampled: Vec<_> = K::value_variants().iter().map(draw).collect();
+        let sampled: Vec<_> = K::value_variants()
+            .iter()
+            .filter(|kind| kind.has_rate())
+            .map(draw)
+            .collect();
         Self(
             sampled
                 .into_iter()
-                .filter(|(kind, _)| set.0.contains(kind))
+                .filter(|(kind, _)| set.allows(*kind))
                 .collect(),
         )
     }

@@ -1,6 +1,6 @@
 //! Runs the conversation simulation on fixed seeds, and checks that it finds planted bugs.
 
-use std::ops::RangeInclusive;
+use std::{collections::BTreeMap, ops::RangeInclusive};
 
 use conclave_sim::{
     conversation::{
@@ -14,6 +14,14 @@ use conclave_sim::{
 
 /// Seeds within which a planted bug must be found.
 const SEEDS: u64 = 60;
+
+/// What runs with damaged stores must meet, or their checkers would have nothing to judge.
+const DAMAGE_COUNTS: [&str; 4] = [
+    "starts that rely on a MAC",
+    "stores forged under a MAC",
+    "damaged stores refused",
+    "damaged stores opened",
+];
 
 fn assert_holds(report: &Report) {
     assert!(report.passed(), "{report}");
@@ -141,6 +149,46 @@ fn programs_that_sleep_finish_every_post_and_then_fall_silent() {
     run_scenario(Scenario::Sleepers, 3, 0);
 }
 
+/// Runs seeds with many posts, and returns how much they count under each name.
+fn run_long(seeds: RangeInclusive<u64>, members: usize, byzantine: usize) -> BTreeMap<String, u64> {
+    let options = Options {
+        members: Some(members),
+        byzantine: Some(byzantine),
+        scenario: Some(Scenario::Long),
+        ..Options::default()
+    };
+    let mut sums = BTreeMap::new();
+    for seed in seeds {
+        let report = simulate(seed, &options);
+        assert_holds(&report);
+        for (name, count) in report.outcome.counts {
+            *sums.entry(name).or_default() += count;
+        }
+    }
+    sums
+}
+
+#[test]
+fn a_start_judges_a_damaged_store_as_the_full_check_does() {
+    let sums = run_long(1..=3, 2, 0);
+    for name in DAMAGE_COUNTS {
+        assert!(sums[name] > 0, "no {name}");
+    }
+}
+
+#[test]
+fn damage_changes_nothing_else_in_a_run() {
+    let [with, without] = ["crash,delay,damage", "crash,delay"].map(|faults| {
+        let options = Options {
+            members: Some(2),
+            faults: faults.parse().expect("the faults are known"),
+            ..Options::default()
+        };
+        simulate(1, &options).whole_history()
+    });
+    assert_eq!(with, without);
+}
+
 #[test]
 fn a_seed_replays_exactly() {
     let options = Options {
@@ -178,6 +226,17 @@ mod thorough {
     #[test]
     fn everything_holds_in_more_seeds() {
         run(5..=16 * scale());
+    }
+
+    // CONV-G11
+    #[test]
+    fn macs_hold_through_late_signatures_lies_and_damage() {
+        for byzantine in [0, 1] {
+            let sums = run_long(1..=3 * scale(), 4, byzantine);
+            for name in DAMAGE_COUNTS {
+                assert!(sums[name] >= 10, "{} {name}", sums[name]);
+            }
+        }
     }
 
     #[test]

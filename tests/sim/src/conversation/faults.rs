@@ -27,6 +27,8 @@ pub enum Fault {
     Clock,
     /// The operator, who sees every topic, writes garbage to a conversation's topic.
     Garbage,
+    /// Somebody without the key damages a copy of a store between two starts. The run goes on with the undamaged store.
+    Damage,
 }
 
 impl FaultKind for Fault {
@@ -39,7 +41,12 @@ impl FaultKind for Fault {
             Self::Restart => strength * 2,
             Self::Forget => strength * 2,
             Self::Offline | Self::Stream | Self::Clock | Self::Garbage => strength * 4,
+            Self::Damage => 0,
         }
+    }
+
+    fn has_rate(self) -> bool {
+        self != Self::Damage
     }
 }
 

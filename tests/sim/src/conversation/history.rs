@@ -19,7 +19,7 @@ use conclave_conversation::{
 };
 use conclave_crypto::{AgentId, MessageId, RouterInstanceId};
 
-use super::router::Topic;
+use super::{damage::Trial, router::Topic};
 
 /// A record's position: its conversation, predecessor and anchor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -274,6 +274,8 @@ pub(super) struct History {
     pub(super) forged: BTreeSet<ConversationId>,
     pub(super) envelopes: Vec<Envelope>,
     pub(super) copied: Option<Copied>,
+    /// The starts from copies of the stores, most of them damaged.
+    pub(super) trials: Vec<Trial>,
     /// Faults lost, repeated, broke or forgot something.
     pub(super) is_disturbed: bool,
     /// Whether there were no faults or delays before the event `exact_until`, so that message counts are exact.

@@ -4,6 +4,7 @@
 //! - `world`: the event queue; `shell`, `timers`: run each engine; `network`: connects the engines to the Router;
 //! - `member`, `router`, `agents`: the participants; `crypto_cache`: results that members share, for speed;
 //! - [`faults`], `chaos`: injected faults; [`bugs`], `planted`: planted bugs; `adversary`: Byzantine members;
+//! - `damage`: starts from damaged copies of the stores;
 //! - `strangers`: attackers outside the conversations; `copied_store`: two endpoints with one key;
 //! - `visits`: members that never overlap; `sleepers`: programs that webhooks wake; `false_notices`: a member that lies in them;
 //! - `crowd`: a program that loads its conversations on demand;
@@ -20,6 +21,7 @@ pub mod checkers;
 mod copied_store;
 mod crowd;
 mod crypto_cache;
+mod damage;
 mod end;
 mod false_notices;
 pub mod faults;

@@ -14,11 +14,12 @@ use conclave_conversation::{
 
 impl World {
     pub(super) fn open(&mut self, member: usize) {
-        let (now_us, is_lazy) = (self.now_us, self.is_lazy(member));
-        let this = &mut self.members[member];
-        if this.engine.is_some() {
+        if self.members[member].engine.is_some() {
             return;
         }
+        self.try_starts(member);
+        let (now_us, is_lazy) = (self.now_us, self.is_lazy(member));
+        let this = &mut self.members[member];
         this.life += 1;
         this.active_us = now_us;
         let life = this.life;
@@ -229,6 +230,9 @@ impl World {
         }
         this.store.put_by_hand(undeleted);
         self.learn_transitions(member, &transitions);
+        if let Some(vandal) = &mut self.vandal {
+            vandal.watch(member, &transitions);
+        }
         if !is_relaxed {
             self.record(member, Event::Durable(transitions));
             return true;

@@ -14,6 +14,7 @@ use super::{
     agents::agents,
     bugs::Bug,
     checkers, crowd, crypto_cache,
+    damage::{self, Vandal},
     faults::{Fault, FaultSet, Rates},
     history::{Event, Happened, History, Known},
     member::Member,
@@ -72,6 +73,8 @@ pub enum Scenario {
     Away,
     /// A program with twelve peers loads its conversations on demand. Only when named, and without Byzantine members.
     Crowd,
+    /// Members write three times as many posts, so that MACs cover most records. Only when named.
+    Long,
 }
 
 /// When the members of a seed are there.
@@ -111,6 +114,10 @@ impl Options {
         Rates::draw(&self.faults, likely, random)
     }
 
+    fn vandal(&self, seed: u64) -> Option<Vandal> {
+        self.faults.allows(Fault::Damage).then(|| Vandal::new(seed))
+    }
+
     /// Decides whether a seed has a scenario.
     fn draws(&self, scenario: Scenario, random: &Random) -> bool {
         let thousandths = match scenario {
@@ -123,7 +130,7 @@ impl Options {
             | Scenario::Copy
             | Scenario::FalseNotices => 200,
             Scenario::Visits | Scenario::Sleepers => 80,
-            Scenario::Crowd => 0,
+            Scenario::Crowd | Scenario::Long => 0,
         };
         random.chance(thousandths) || self.scenario == Some(scenario)
     }
@@ -191,6 +198,7 @@ fn run(seed: u64, options: &Options) -> Outcome {
     let presence = options.draw_presence(seed, members, byzantine);
     let mut world = build(seed, random, members, byzantine, presence, options);
     world.bug = options.bug;
+    world.vandal = options.vandal(seed);
     let has_ended = match presence {
         Presence::Online | Presence::Away => run_online(&mut world, byzantine, presence, options),
         Presence::Visits => world.visit_in_turn(),
@@ -211,6 +219,7 @@ fn run_crowd(seed: u64, options: &Options) -> Outcome {
     let (random, members) = (Random::new(seed), options.members.unwrap_or(CROWD));
     let rates = options.draw_rates(&random);
     let mut world = crowd::build(seed, random, members, rates, options.bug);
+    world.vandal = options.vandal(seed);
     if crowd::run(&mut world) {
         world.end();
     } else {
@@ -233,6 +242,7 @@ fn outcome(world: World) -> Outcome {
         ("virtual ms".to_owned(), world.now_us / 1_000),
         (format!("ended in {} stages", history.end.stages), 1),
     ];
+    counts.extend(damage::counts(&history.trials));
     if history.lazy.is_some() {
         let is_load = |happened: &&Happened| matches!(happened.event, Event::Loaded(_));
         counts.push((
@@ -423,7 +433,8 @@ fn begin(world: &mut World, options: &Options) {
         } else {
             (7, 60 * SECOND)
         };
-        let posts = world.random.between(2, most);
+        let is_long = options.scenario == Some(Scenario::Long);
+        let posts = world.random.between(2, most) * if is_long { 3 } else { 1 };
         let mut beginners = group.clone();
         let count = if options.draws(Scenario::Together, &world.random) {
             2 + world.random.below(3)

@@ -5,6 +5,7 @@ use super::{
     adversary::{Adversary, Forgeries},
     bugs::Bug,
     crowd::{Call, Host},
+    damage::Vandal,
     false_notices::Liar,
     faults::{Fault, Rates},
     history::{History, Said},
@@ -126,6 +127,7 @@ pub(super) struct World {
     pub(super) forgeries: Forgeries,
     pub(super) strangers: Option<Strangers>,
     pub(super) liar: Option<Liar>,
+    pub(super) vandal: Option<Vandal>,
     /// The host of the lazy member, if there is one.
     pub(super) host: Option<Host>,
     /// The stored envelopes for which no webhooks were sent yet. `None` unless members sleep.
@@ -165,6 +167,7 @@ impl World {
             forgeries: Forgeries::default(),
             strangers: None,
             liar: None,
+            vandal: None,
             host: None,
             pushed: None,
             keys: BTreeMap::new(),

@@ -6,6 +6,7 @@
 mod agreement;
 mod author_order;
 mod cursors;
+mod damaged_stores;
 mod deliveries;
 mod durable_before_sent;
 mod early_records;
@@ -38,6 +39,7 @@ mod sleepers;
 mod thresholds;
 mod trips;
 mod unbroken;
+mod verified_once;
 
 #[cfg(test)]
 mod tests;
@@ -50,7 +52,7 @@ use crate::report::Violation;
 type Checker = fn(&History) -> Vec<String>;
 
 /// Checks of each honest member's own behaviour. They apply with any number of Byzantine members.
-const ALWAYS: [(&str, Checker); 18] = [
+const ALWAYS: [(&str, Checker); 20] = [
     ("unbroken", unbroken::check),
     ("durable_before_sent", durable_before_sent::check),
     ("receipts", receipts::check),
@@ -69,6 +71,8 @@ const ALWAYS: [(&str, Checker); 18] = [
     ("same_as_start", same_as_start::check),
     ("nothing_due", nothing_due::check),
     ("rest", rest::check),
+    ("damaged_stores", damaged_stores::check),
+    ("verified_once", verified_once::check),
 ];
 
 /// Checks that apply only with at most `f` Byzantine members.

@@ -2,6 +2,7 @@
 
 mod absence;
 mod crowd;
+mod damage;
 mod privacy;
 mod publishes;
 

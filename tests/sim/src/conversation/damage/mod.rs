@@ -1,0 +1,234 @@
+//! Damages copies of a member's store before it starts, and opens each copy twice: as usual, and with the full check
+//! (decision 0085). Start at `World::try_starts`.
+//!
+//! The member itself starts from its undamaged store, and this module has its own random numbers. So damage changes nothing
+//! else in a run.
+
+mod edits;
+
+use std::fmt;
+
+use conclave_conversation::{
+    engine::{Context, Effect, Engine, Local, OpenError, limits::RETAINED_ACTIONS_MAX},
+    store::{
+        Snapshot, Transition,
+        rows::{CertifiedRecordRow, ChainMac, ConversationStateRow},
+    },
+    values::ConversationId,
+};
+use conclave_crypto::hook;
+
+use self::edits::Editor;
+use super::{member::Bytes, world::World};
+use crate::random::Random;
+
+/// How many damaged copies precede a start, if a MAC covers any record. Any other store with records gets one.
+const COPIES: usize = 6;
+
+/// The most starts that one member tries with the same records. A program that sleeps starts hundreds of times.
+const REPEATS_MAX: usize = 2;
+
+/// How a start ended.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Verdict {
+    Opened {
+        /// Each conversation with its number of records and of unfinished posts.
+        conversations: Vec<(ConversationId, u64, usize)>,
+        transitions: Vec<Transition>,
+        effects: Vec<Effect>,
+    },
+    Refused(OpenError),
+}
+
+/// One start, and how many signatures it verified and made.
+#[derive(Clone, Debug)]
+pub(super) struct Start {
+    pub(super) verdict: Verdict,
+    pub(super) verified: u64,
+    pub(super) signed: u64,
+}
+
+/// What a store was like when it was tried.
+#[derive(Clone, Debug)]
+pub(super) enum Condition {
+    /// As its engine left it.
+    Sound {
+        /// The signatures and votes of the records that a MAC covers.
+        covered_statements: u64,
+        /// The records that no MAC covers, although they are not among their conversation's last few.
+        uncovered_records: u64,
+    },
+    Damaged {
+        /// What was done to it, for the report.
+        edits: Vec<String>,
+        /// Whether a record is missing, is out of place, or has bytes that nobody signed.
+        is_forged: bool,
+        /// Whether a record has changed that the true MAC covers.
+        is_under_mac: bool,
+    },
+}
+
+/// Two starts from the same rows.
+#[derive(Clone, Debug)]
+pub(super) struct Trial {
+    pub(super) at_us: u64,
+    pub(super) member: usize,
+    pub(super) condition: Condition,
+    pub(super) usual: Start,
+    /// With [`Local::verify_all`].
+    pub(super) full: Start,
+}
+
+impl fmt::Display for Trial {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "the start of {} at {} ms", self.member, self.at_us / 1_000)
+    }
+}
+
+/// Somebody who can read and write every member's store, but has no key.
+pub(super) struct Vandal {
+    random: Random,
+    /// Every MAC that he has seen, with the member that stored it.
+    macs: Vec<(usize, ConversationId, ChainMac)>,
+    /// For each tried start: the member, and how many records it had.
+    tried: Vec<(usize, usize)>,
+}
+
+impl Vandal {
+    pub(super) fn new(seed: u64) -> Self {
+        Vandal {
+            random: Random::new(seed.rotate_left(32)),
+            macs: Vec::new(),
+            tried: Vec::new(),
+        }
+    }
+
+    /// Remembers the MACs of a commit.
+    pub(super) fn watch(&mut self, member: usize, transitions: &[Transition]) {
+        for transition in transitions {
+            if let Transition::KeepMac(keep) = transition {
+                self.macs.push((member, keep.conversation_id, keep.mac));
+            }
+        }
+    }
+}
+
+impl World {
+    /// Tries starts from an honest member's store, and from damaged copies of it.
+    pub(super) fn try_starts(&mut self, member: usize) {
+        let Some(vandal) = self.vandal.as_mut().filter(|_| self.history.honest[member]) else {
+            return;
+        };
+        let (local, rows) = (
+            self.members[member].local(),
+            self.members[member].store.snapshot(),
+        );
+        let records: Vec<CertifiedRecordRow> = rows.rows().expect("a store's own rows decode");
+        let states: Vec<ConversationStateRow> = rows.rows().expect("a store's own rows decode");
+        let tried = (member, records.len());
+        let repeats = vandal.tried.iter().filter(|earlier| **earlier == tried).count();
+        if records.is_empty() || repeats >= REPEATS_MAX {
+            return;
+        }
+        vandal.tried.push(tried);
+        let is_covered = |record: &&CertifiedRecordRow| {
+            let mut own = states
+                .iter()
+                .filter(|state| state.conversation_id == record.conversation_id);
+            own.any(|state| record.ordinal < state.mac.records)
+        };
+        let covered: Vec<_> = records.iter().filter(is_covered).collect();
+        let (at_us, now_ms) = (self.now_us, self.members[member].clock(self.now_us));
+        let mut try_with = |rows: &Snapshot, condition| {
+            // The cache of decoded messages spares the second start a few verifications. That must not be the full check.
+            let [full, usual] = [true, false].map(|verify_all| {
+                let local = local.clone();
+                start(Local { verify_all, ..local }, rows, now_ms)
+            });
+            self.history.trials.push(Trial {
+                at_us,
+                member,
+                condition,
+                usual,
+                full,
+            });
+        };
+        try_with(&rows, soundness(&states, &covered));
+        for _ in 0..if covered.is_empty() { 1 } else { COPIES } {
+            let other = (member + 1 + vandal.random.below(self.members.len() - 1)) % self.members.len();
+            let others = self.members[other].store.snapshot();
+            let editor = Editor {
+                vandal,
+                member,
+                records: &records,
+                covered: &covered,
+                others: &others.rows().expect("a store's own rows decode"),
+            };
+            let (damaged, condition) = editor.damage(rows.clone());
+            try_with(&damaged, condition);
+        }
+    }
+}
+
+fn soundness(states: &[ConversationStateRow], covered: &[&CertifiedRecordRow]) -> Condition {
+    let statements =
+        |record: &&CertifiedRecordRow| record.packed.signatures.len() + record.packed.votes.len();
+    let uncovered = |state: &ConversationStateRow| {
+        let records = state.records().unwrap_or_default();
+        records.saturating_sub(state.mac.records + RETAINED_ACTIONS_MAX as u64)
+    };
+    Condition::Sound {
+        covered_statements: covered.iter().map(statements).sum::<usize>() as u64,
+        uncovered_records: states.iter().map(uncovered).sum(),
+    }
+}
+
+fn start(local: Local, rows: &Snapshot, now_ms: u64) -> Start {
+    let (verified, signed) = (hook::verifications(), hook::signatures());
+    let randomness = &mut Bytes::new(0);
+    let verdict = match Engine::open(local, rows, Context { now_ms, randomness }) {
+        Ok((engine, step)) => Verdict::Opened {
+            conversations: engine
+                .conversations()
+                .map(|view| (*view.membership.conversation_id(), view.records, view.unfinished))
+                .collect(),
+            transitions: step.transitions,
+            effects: step.effects,
+        },
+        Err(error) => Verdict::Refused(error),
+    };
+    Start {
+        verdict,
+        verified: hook::verifications() - verified,
+        signed: hook::signatures() - signed,
+    }
+}
+
+/// Counts the trials of each kind, so that a run shows whether it met any MAC.
+pub(super) fn counts(trials: &[Trial]) -> Vec<(String, u64)> {
+    let names = [
+        "starts that rely on a MAC",
+        "stores forged under a MAC",
+        "damaged stores refused",
+        "damaged stores opened",
+    ];
+    let mut counts = [0; 4];
+    for trial in trials {
+        match trial.condition {
+            Condition::Sound {
+                covered_statements, ..
+            } => counts[0] += u64::from(covered_statements > 0),
+            Condition::Damaged {
+                is_forged,
+                is_under_mac,
+                ..
+            } => {
+                let is_refused = matches!(trial.usual.verdict, Verdict::Refused(_));
+                counts[1] += u64::from(is_forged && is_under_mac);
+                counts[2] += u64::from(is_refused);
+                counts[3] += u64::from(!is_refused);
+            }
+        }
+    }
+    names.map(str::to_owned).into_iter().zip(counts).collect()
+}
