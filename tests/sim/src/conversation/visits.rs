@@ -4,7 +4,7 @@
 use conclave_conversation::{engine::ConversationStatus, values::PostId};
 
 use super::{
-    faults::Fault,
+    faults::{Fault, Rates},
     history::{Event, Loss, Standing},
     member::Reader,
     world::{MS, SECOND, World},
@@ -18,6 +18,9 @@ const INPUTS_MAX: u64 = 20_000;
 
 /// The most looks in one wait: enough for every retry of a recovery.
 const LOOKS_MAX: usize = 4_000;
+
+/// The looks of one wait after which the faults pause: five minutes.
+const FAULTY_LOOKS_MAX: usize = 600;
 
 impl World {
     /// Runs a series of visits in the first conversation. Returns false if a member never settles.
@@ -63,10 +66,23 @@ impl World {
     }
 
     /// Lets time pass until a member has settled. Returns false if it never does.
+    ///
+    /// An engine owes progress only once the faults stop. A conversation that recovers stores no cursor, so each start
+    /// reads its topic again, and adds requests and answers to it. Every envelope is another chance to crash. So under
+    /// endless faults each attempt is less likely to reach the topic's end than the one before.
     pub(super) fn settle(&mut self, member: usize, quiet_us: u64) -> bool {
-        (0..LOOKS_MAX)
-            .map_while(|_| self.pass(LOOK_US).then(|| self.is_settled(member, quiet_us)))
-            .any(|is_settled| is_settled)
+        let rates = self.rates.clone();
+        let is_settled = (0..LOOKS_MAX)
+            .map_while(|look| {
+                if look == FAULTY_LOOKS_MAX {
+                    self.history.note(self.now_us, "faults pause");
+                    self.rates = Rates::none();
+                }
+                self.pass(LOOK_US).then(|| self.is_settled(member, quiet_us))
+            })
+            .any(|is_settled| is_settled);
+        self.rates = rates;
+        is_settled
     }
 
     /// What `Endpoint.settled` waits for: every topic is read, nothing waits to be sent, and no envelope came for a time.
