@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { conversation, conversations } from "../../web-client/ts/app/conversations/conversations.ts";
+import { SEEN } from "../../web-client/ts/rules/view_keys.ts";
 import { SOON } from "../support/year/checkers.mjs";
 import { Engine } from "../support/year/engine.mjs";
 import { identityOf } from "../support/year/identity.mjs";
@@ -100,6 +101,25 @@ test("a post that was read stays read if its author leaves before it is certifie
   await world.pass(SOON);
   const { rows, unread } = again.get();
   assert.deepEqual([rows.at(-1).progress.stage, unread], ["stored", 0]);
+});
+
+test("a page whose store refuses its read marks does not try again and again", async () => {
+  const { world, engine, authors, post } = await readerWith(1);
+  void post(authors[0], "bye");
+  await world.pass(SOON);
+  await authors[0].close();
+  const process = new Process(engine);
+  const call = process.call.bind(process);
+  let refusals = 0;
+  process.call = (operation, ...rest) => {
+    if (operation !== "writeValue" || !rest[0][0].startsWith(SEEN) || refusals > 20) return call(operation, ...rest);
+    refusals += 1;
+    return world.time.sleep(50).then(() => Promise.reject(new Error("the store is full")));
+  };
+  const view = conversation(process.endpoint, authors[0].endpoint.address);
+  view.subscribe(({ unread }) => unread > 0 && view.markRead().catch(() => undefined));
+  await world.pass(SOON);
+  assert.deepEqual([view.get().unread, refusals], [1, 2]);
 });
 
 test("a page reads 300 unread posts from the inbox with five calls, and marks them without a further read", async () => {

@@ -240,6 +240,8 @@ impl Engine {
             self.feeds.cursors().store(Feed::Conversation(id), builder);
         }
         self.review(builder);
+        // The review may have ended a preview. A send that waited for that must not be overtaken by the next.
+        self.bind_waiting(builder);
         // The review may have woken a conversation, whose recovery discards its queued notices.
         self.follow_facts(builder);
         // Junk causes no commit, but its cursor is stored with any other change.

@@ -3,7 +3,7 @@
 
 use std::ops::Range;
 
-use conclave_conversation::binding::{Hint, HintedMessage};
+use conclave_conversation::binding::{Hint, HintedMessage, TopicContent};
 use conclave_conversation::engine::limits::PREVIEW_OPENED_MAX;
 use conclave_conversation::engine::timing::PREVIEW_WAIT_MS;
 use conclave_conversation::engine::{CacheInput, Choice, Effect, Feed, Input};
@@ -118,6 +118,29 @@ fn queued_posts_whose_notices_left_long_ago_show_by_their_proposals() {
     world.handle(AWAY, newest(&world, 30));
     let shown = previewed(&world);
     assert!(shown.len() > 1 && texts(0..MISSED).ends_with(&shown), "{shown:?}");
+}
+
+#[test]
+fn a_proposal_without_its_notice_is_not_shown_in_a_pair() {
+    let (mut world, everyone) = left(2);
+    miss(&mut world, &everyone, 1);
+    world.restart(AWAY);
+    let Input::Newest(mut envelopes) = newest(&world, usize::MAX) else {
+        panic!("these are the newest")
+    };
+    let keys = world.keys(&everyone);
+    let proposals = |data: &[u8]| match TopicContent::parse(&keys.open(data).unwrap()) {
+        Ok(TopicContent::Messages(mut messages)) => {
+            messages.retain(|message| matches!(message.hint(), Hint::Proposal(_)));
+            messages
+        }
+        _ => Vec::new(),
+    };
+    envelopes.retain(|envelope| !proposals(&envelope.data).is_empty());
+    let envelope = &mut envelopes[0];
+    envelope.data = wire::envelope(&keys, &proposals(&envelope.data)).data;
+    world.handle(AWAY, Input::Newest(envelopes[..1].to_vec()));
+    assert!(previewed(&world).is_empty());
 }
 
 #[test]

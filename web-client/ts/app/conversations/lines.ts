@@ -59,6 +59,8 @@ export class Lines {
       summaries.push(summary);
       onProgress(summaries);
     }
+    // A conversation that was forgotten meanwhile must turn stale first.
+    await this.#services.catalog.get();
     // Every start reads the first line anyway. So the posts of a conversation that stays on top cost no write.
     for (const line of sorted.slice(1)) if (line.hasUnstoredPosition) await line.storePosition();
     return summaries;

@@ -47,6 +47,8 @@ export class Unread {
   readonly #seen = new PromiseCache<Address, ReadonlySet<string>>(SEEN_CACHED);
   /** The hashes of each running call of `see`. They count as read in this tab already. */
   readonly #seeing = new Set<readonly string[]>();
+  /** Whether the last call of `see` has failed. A page marks what it shows as unread, so showing the next as read early would loop. */
+  #hasFailed = false;
   #index: InboxIndex;
   /** The read of the inbox since which no post was certified. */
   #latestRead: Promise<InboxIndex> | undefined;
@@ -98,13 +100,18 @@ export class Unread {
   /** Marks posts as read that may not be certified yet. */
   async see(address: Address, hashes: readonly string[]): Promise<void> {
     if (hashes.length === 0) return;
-    this.#seeing.add(hashes);
-    this.#changes.report(only(address));
+    const isEarly = !this.#hasFailed;
+    if (isEarly) {
+      this.#seeing.add(hashes);
+      this.#changes.report(only(address));
+    }
     try {
       await this.#whileCertifying(new Set(hashes));
       await this.#writes.run(address, () => this.#storeSeen(address, new Set(hashes)));
+      this.#hasFailed = false;
     } catch (thrown) {
-      this.#changes.report(only(address));
+      this.#hasFailed = true;
+      if (isEarly) this.#changes.report(only(address));
       throw thrown;
     } finally {
       this.#seeing.delete(hashes);

@@ -94,7 +94,7 @@ export class Views {
     people.take(event);
     unread.take(event);
     const affected = affectedBy(event);
-    const isProgress = event.kind === "post" && event.stage !== "certified";
+    const isProgress = event.kind === "preview" || (event.kind === "post" && event.stage !== "certified");
     if (affected !== undefined) changes.report(affected, isProgress ? "status" : "history");
   }
 

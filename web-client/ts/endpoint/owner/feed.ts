@@ -226,6 +226,8 @@ export class Feed {
     const cancelTimer = startTimer(() => this.#release(reading), HOLD_MS);
     try {
       const newest = await findNewest(this.#backlog.queued(reading), head, async (after) => {
+        // The engine stops reading a topic whose writer has caused too many downloads.
+        if (!this.#topics.has(reading)) return { envelopes: [], hasMore: false };
         const limit = Math.min(NEWEST_PAGE_MAX, (await this.#readLimits(signal)).maxQueryLimit);
         const queries = [cursorToWire({ topic, after })];
         const { envelopes, hasMore } = await callOnce(this.#connection, QUERY, { queries, limit }, { signal });

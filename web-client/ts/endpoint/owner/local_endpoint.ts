@@ -252,8 +252,9 @@ export async function openLocalEndpoint(
   // Not raced against the signal: the module stops itself, and has closed the store when this rejects.
   const opening = core.open({ ...settings, vault: host.vault(store) }, transport, events, whenAborted(signal));
   opening.then(() => events.ended.promise).then(transport.close, transport.close);
-  const handle = await opening
-    .catch((thrown: unknown) => Promise.reject(withStoreNamed(fromCore(thrown), name, host, store)));
+  const handle = await opening.catch((thrown: unknown) =>
+    Promise.reject(withStoreNamed(fromCore(thrown), name, host, store)),
+  );
   const push = new PushReconciler(handle, transport, events, host.lazy);
   const { retired } = transport;
   void whenAborted(retired).then(() => events.retired());

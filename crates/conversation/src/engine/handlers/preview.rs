@@ -50,11 +50,13 @@ impl Engine {
     /// The unread messages to open, the newest post first, each with the position of its envelope.
     ///
     /// Proposals come after all notices. They matter if an author queued many posts: their notices all left at once, and
-    /// are then far from the topic's end.
+    /// are then far from the topic's end. Where every member must sign, a proposal is left out: no queue has moved on
+    /// without this member, and one without a notice would let its author show a post that no answer waits for.
     fn candidates(&self, id: ConversationId, envelopes: &[Delivered]) -> Vec<(u64, HintedMessage)> {
-        let Some(keys) = self.topic_keys(&id) else {
+        let (Some(keys), Some(conversation)) = (self.topic_keys(&id), self.conversations.get(&id)) else {
             return Vec::new();
         };
+        let needs_all = conversation.membership().quorum() == conversation.membership().len();
         let (mut notices, mut proposals, mut bytes) = (Vec::new(), Vec::new(), 0);
         for envelope in envelopes.iter().rev().take(LOOK_AHEAD_ENVELOPES_MAX) {
             if notices.len() >= PREVIEW_OPENED_MAX
@@ -69,7 +71,7 @@ impl Engine {
                     Hint::Notice(author, post_id) if !self.has_met(&id, author, post_id) => {
                         notices.push((envelope.position, message));
                     }
-                    Hint::Proposal(_) => proposals.push((envelope.position, message)),
+                    Hint::Proposal(_) if !needs_all => proposals.push((envelope.position, message)),
                     _ => {}
                 }
             }

@@ -61,6 +61,7 @@ impl Engine {
         if let Some(dequeued) = self.feeds.dequeue(builder.now_ms) {
             if let Some(delivered) = &dequeued.envelope {
                 self.take_envelope(delivered, builder);
+                self.trim_preview(dequeued.feed, builder);
             }
             if dequeued.is_drained && self.reading(dequeued.feed).is_none() {
                 self.start_reading(dequeued.feed, builder);
