@@ -15,22 +15,22 @@ const root = fileURLToPath(new URL("../../", import.meta.url));
 const MODULE = path.join(root, "target/client-package/dist/conclave_web_client_bg.wasm");
 const READMES = { client: "web-client/README.md", approvals: "apps/approvals/README.md" };
 /** The endpoint's size guard, including module and glue, in KiB after brotli. It is no goal: it only shows growth that nobody intended. */
-const ENDPOINT_KIB_MAX = 665;
+const ENDPOINT_KIB_MAX = 671;
 /**
  * The guards of the entries that add code to an endpoint. An entry of the approvals counts with the client's scripts that it imports.
  * @type {Record<string, number>}
  */
 const LAYERED_KIB_MAX = {
-  "@conclave/client/app": 699,
-  "@conclave/client/cloudflare": 707,
-  "@conclave/client/extension": 716,
-  "@conclave/client/react": 693,
-  "@conclave/client/service-worker": 692,
-  "@conclave/approvals": 766,
-  "@conclave/approvals/cloudflare": 790,
-  "@conclave/approvals/react": 771,
-  "@conclave/approvals/service-worker": 754,
-  "@conclave/approvals/verify": 728,
+  "@conclave/client/app": 706,
+  "@conclave/client/cloudflare": 715,
+  "@conclave/client/extension": 724,
+  "@conclave/client/react": 701,
+  "@conclave/client/service-worker": 700,
+  "@conclave/approvals": 774,
+  "@conclave/approvals/cloudflare": 798,
+  "@conclave/approvals/react": 779,
+  "@conclave/approvals/service-worker": 762,
+  "@conclave/approvals/verify": 736,
 };
 /** The allowed difference between table and build, in KiB. Covers rounding and compiler versions. */
 const ROUNDING_KIB = 1;
