@@ -77,7 +77,7 @@ export interface EndpointOptions extends InvitationOptions {
    */
   readonly confirmAddress?: boolean;
   /**
-   * Verifies every stored signature at this start, as the conversation specification words it. That takes about a second for 1,000
+   * Verifies every stored signature at this start, as the conversation specification words it. That takes up to two seconds for 1,000
    * posts. By default, a MAC under the agent's key proves that the older records are unchanged since they were verified.
    *
    * It applies whenever this tab starts the engine, and not while another tab runs it. An `AgentObject` has no such option.
