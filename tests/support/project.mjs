@@ -56,9 +56,11 @@ export function makeProject(files = {}, { withNpm = false, withApprovals = false
   const folder = temporaryFolder();
   fs.writeFileSync(path.join(folder.path, "package.json"), JSON.stringify({ type: "module", private: true }));
   if (withNpm) {
-    // Installing offline works because the packages need nothing from a registry.
-    const flags = ["install", "--offline", "--no-audit", "--no-fund", "--ignore-scripts", ...libraries.map(tarball)];
-    execFileSync("npm", flags, { cwd: folder.path, stdio: "pipe" });
+    // Not `--offline`: npm looks up an optional peer that two packages name, although it does not install it.
+    const flags = ["install", "--prefer-offline", "--no-audit", "--no-fund", "--ignore-scripts"];
+    execFileSync("npm", [...flags, ...libraries.map(tarball)], { cwd: folder.path, stdio: "pipe" });
+    const installed = fs.readdirSync(path.join(folder.path, "node_modules")).filter((name) => !name.startsWith("."));
+    assert.deepEqual(installed, ["@conclave"], "the packages need nothing from a registry");
   } else {
     for (const name of libraries) unpack(tarball(name), path.join(folder.path, "node_modules", name));
   }
