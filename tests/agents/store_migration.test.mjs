@@ -157,7 +157,7 @@ describe("in a Durable Object", () => {
   });
 
   test("the many values of 0.4.0's threads are deleted in pages, across a reset", async (t) => {
-    const content = recordedStore();
+    const content = recordedStore(6);
     const values = Array.from({ length: 20_000 }, (_, at) => [["note", `threads/of/a/messages/${at}`], '"old"']);
     const stores = { ...content.stores, local: [...content.stores.local, ...values] };
     const { call, killIn } = await objectWith(t, THIS, { ...content, stores });
