@@ -158,6 +158,11 @@ impl Membership {
         quorum(self.len())
     }
 
+    /// Whether a quorum is every member, as with two or three.
+    pub(crate) fn needs_everybody(&self) -> bool {
+        self.quorum() == self.len()
+    }
+
     /// Every member's card, ascending by decoded AgentId.
     pub fn cards(&self) -> &[AgentCard] {
         &self.cards

@@ -56,7 +56,7 @@ impl Engine {
         let (Some(keys), Some(conversation)) = (self.topic_keys(&id), self.conversations.get(&id)) else {
             return Vec::new();
         };
-        let needs_all = conversation.membership().quorum() == conversation.membership().len();
+        let needs_everybody = conversation.membership().needs_everybody();
         let (mut notices, mut proposals, mut bytes) = (Vec::new(), Vec::new(), 0);
         for envelope in envelopes.iter().rev().take(LOOK_AHEAD_ENVELOPES_MAX) {
             if notices.len() >= PREVIEW_OPENED_MAX
@@ -71,7 +71,7 @@ impl Engine {
                     Hint::Notice(author, post_id) if !self.has_met(&id, author, post_id) => {
                         notices.push((envelope.position, message));
                     }
-                    Hint::Proposal(_) if !needs_all => proposals.push((envelope.position, message)),
+                    Hint::Proposal(_) if !needs_everybody => proposals.push((envelope.position, message)),
                     _ => {}
                 }
             }

@@ -48,7 +48,7 @@ impl Engine {
             return self.shared.instance().is_none();
         }
         // The order rule of `notices` knows only stored notices, and the post may answer one that is in the preview.
-        membership.quorum() == membership.len() && !self.feeds.preview(*id).is_empty()
+        membership.needs_everybody() && !self.feeds.preview(*id).is_empty()
     }
 
     /// Binds the sends that need not wait any more.

@@ -105,7 +105,7 @@ impl Notices {
     /// author, whose notice would stop it.
     pub(crate) fn dependency(&self, conversation: &Conversation) -> Option<Dependency> {
         let membership = conversation.membership();
-        let needs_everybody = membership.quorum() == membership.len();
+        let needs_everybody = membership.needs_everybody();
         let list = self.lists.get(membership.conversation_id());
         list.filter(|_| needs_everybody)?.dependency()
     }

@@ -14,7 +14,7 @@ use crate::membership::Membership;
 
 /// Smaller groups need every member for every post, so cutting one off gains nothing over staying silent.
 pub(super) fn needs_topic_signatures(membership: &Membership) -> bool {
-    membership.quorum() < membership.len()
+    !membership.needs_everybody()
 }
 
 /// An entry together with its conversation, as the local agent sees them. Decides who still needs the secret, an

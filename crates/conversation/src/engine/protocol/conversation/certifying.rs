@@ -266,7 +266,7 @@ impl Conversation {
 
     /// Whether records may be applied early now. Where a quorum needs every member, none can have been missed.
     pub(crate) fn may_apply_early(&self) -> bool {
-        self.membership.quorum() < self.membership.len()
+        !self.membership.needs_everybody()
             && self.has_begun()
             && self.dormancy.is_awake()
             && self.is_recovered()
