@@ -5,6 +5,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { watch } from "../support/browser.mjs";
+import { holdCheck, releaseCheck } from "../support/held_check.mjs";
 import { makeProject, root } from "../support/project.mjs";
 import { controlQuota } from "../support/quota.mjs";
 import { read, sampleWith } from "../support/samples.mjs";
@@ -220,6 +221,35 @@ describe("the code that we show", () => {
     await write(second, "still here");
     await shows(second, ...posts, "You: still here (certified)");
     assert.deepEqual([...first.said, ...second.said], []);
+  });
+
+  test("after a reload, the guide's app shows a conversation while its status is still `opening`", async () => {
+    project.write("early.html", html("/early.jsx"));
+    project.write("Early.jsx", component("early").replace('name="reactor"', 'name="early-bird" worker={false}'));
+    project.write(
+      "early.jsx",
+      `import { createRoot } from "react-dom/client";
+      import { App } from "./Early.jsx";
+      createRoot(document.getElementById("root")).render(<App />);`,
+    );
+    const page = await visit(await suite.browser.newContext(), "early.html");
+    const status = (text) => page.getByRole("status").getByText(text).waitFor();
+    const choose = () => page.getByRole("button", { name: "agent:bob" }).click();
+    await status("online");
+    await send("early-bird", "hello");
+    await choose();
+    await page.getByLabel("Message").fill("hi");
+    await page.getByLabel("Message").press("Enter");
+    await page.getByText("You: hi (certified)").waitFor();
+
+    await page.addInitScript(holdCheck);
+    await page.reload();
+    await choose();
+    await page.getByText("agent:bob: hello (certified)").waitFor();
+    await status("opening");
+    await page.evaluate(releaseCheck);
+    await status("online");
+    assert.deepEqual(page.said, []);
   });
 
   test("the guide's button finds the address of a conversation", async () => {

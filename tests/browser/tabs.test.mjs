@@ -280,10 +280,8 @@ describe("many tabs", () => {
         watch: () => () => undefined,
         call: () => ((asked += 1), new Promise(() => undefined)),
       });
-      const client = await TabClient.open(
-        { host, store: "trapped", agent: { name: "" }, isShared: true, run },
-        undefined,
-      );
+      const client = TabClient.join({ host, store: "trapped", agent: { name: "" }, isShared: true, run });
+      await client.opened(undefined);
       const call = client.call("conversations", []).catch((error) => error.code);
       const closing = await client.close().catch((error) => error.message);
       return [asked, closing, await call, await client.closed];

@@ -12,13 +12,13 @@ import { Relay } from "../support/relay.mjs";
 import { until } from "../support/until.mjs";
 import { loginOf, WITH_USERS } from "../support/users.mjs";
 
-/** `openings` has a `resolve` and a `reject` for each call of `open`. `steps` lists what was closed and reset. */
+/** `openings` has a `resolve`, a `reject` and an `onReadable` for each call of `open`. `steps` lists what was closed and reset. */
 function scene(context) {
   context.mock.timers.enable({ apis: ["setTimeout"] });
   const openings = [];
   const steps = [];
   const session = new Session({
-    open: () => new Promise((resolve, reject) => openings.push({ resolve, reject })),
+    open: (_signal, onReadable) => new Promise((resolve, reject) => openings.push({ resolve, reject, onReadable })),
     reset: async ({ name }) => steps.push(`reset ${name}`),
   });
   const endpoint = (name, connection = { state: "online" }) => ({
@@ -43,6 +43,19 @@ test("an endpoint that finishes opening after the provider has gone is closed", 
   openings[0].resolve(endpoint("late"));
   await pass(1);
   assert.deepEqual([session.get().status, steps], ["opening", ["close late"]]);
+});
+
+test("an endpoint that is still being checked is not open, and goes with a failure", async (context) => {
+  const { session, openings, endpoint, pass } = scene(context);
+  session.start();
+  await pass(1);
+  const early = endpoint("early");
+  openings[0].onReadable(early);
+  assert.deepEqual(session.get(), { status: "opening", early });
+  const error = new ConclaveError("corrupt", "a row has changed");
+  openings[0].reject(error);
+  await pass(1);
+  assert.deepEqual(session.get(), { status: "failed", error });
 });
 
 test("opening is repeated by itself only after a retryable error", async (context) => {

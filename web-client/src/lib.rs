@@ -31,7 +31,7 @@ mod store;
 mod transport;
 mod verifier;
 
-pub use endpoint::{Handle, OpenOptions};
+pub use endpoint::{EarlyHandle, Handle, OpenOptions};
 pub use exports::{inspect, open, restore};
 pub use failure::Failure;
 pub use observer::Observer;

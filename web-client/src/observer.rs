@@ -3,6 +3,7 @@
 use serde::Serialize;
 use wasm_bindgen::prelude::*;
 
+use crate::endpoint::EarlyHandle;
 use crate::events::Event;
 use crate::failure::Failure;
 use crate::platform::to_js;
@@ -63,6 +64,24 @@ extern "C" {
 
     #[wasm_bindgen(method)]
     fn opening(this: &Observer, progress: JsValue);
+
+    /// Whether a page waits to show the store before its check has ended.
+    #[wasm_bindgen(method, js_name = wantsEarlyReads)]
+    pub(crate) fn wants_early_reads(this: &Observer) -> bool;
+
+    /// Offers early reads of the agent's store. `posts` has each conversation's address with its number of posts.
+    #[wasm_bindgen(method)]
+    pub(crate) fn readable(
+        this: &Observer,
+        name: &str,
+        posts: JsValue,
+        database: JsValue,
+        handle: EarlyHandle,
+    );
+
+    /// Like [`Self::next_task`], but also waits a bounded time for the early reads.
+    #[wasm_bindgen(method, js_name = giveWay)]
+    pub(crate) async fn give_way(this: &Observer);
 
     /// Yields to every task that is waiting, including network and storage events.
     #[wasm_bindgen(method, js_name = nextTask)]

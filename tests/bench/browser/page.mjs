@@ -49,8 +49,10 @@ function subscribe(endpoint) {
   });
 }
 
-const opened = Endpoint.open(options);
-opened.then(bare ? acknowledgeAll : subscribe).catch(fail);
+const readable = Promise.withResolvers();
+const opened = Endpoint.open({ ...options, ...(!bare && { onReadable: readable.resolve }) });
+opened.then(readable.resolve, fail);
+readable.promise.then(bare ? acknowledgeAll : subscribe).catch(fail);
 
 const newestRow = () => seen.view?.rows.at(-1);
 const openLine = () => seen.list?.conversations.find((line) => line.address === address);

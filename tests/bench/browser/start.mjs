@@ -47,8 +47,8 @@ class Reader {
     const title = isLast && `a start with ${this}`;
     const started = await this.#browser.measure(title, async () => {
       await tab.load({ ...this.#app, options });
-      await tab.call("started", this.#conversations);
-      return tab.call("firstShown");
+      const endedMs = await tab.call("started", this.#conversations);
+      return { ...(await tab.call("firstShown")), endedMs };
     });
     const { lines, rows, posts, newest, unread } = started;
     const each = this.#posts / this.#conversations;
@@ -85,6 +85,8 @@ export async function start(browser) {
       reportTurns(`${what}: ${reader}, over ${baseline}`, pairs, unit, goal);
     }
   }
+  const endedMs = Math.round(median(turns.map(({ long }) => long.endedMs)));
+  reportValue(`until the start has ended and a post can leave: ${reader}`, endedMs, "ms");
   reportValue(`until list and conversation show with \`verifyAll\`: ${reader}`, Math.round(verified.ms), "ms");
 }
 
@@ -94,6 +96,7 @@ export async function large(browser) {
   while (starts.length < LARGE_TURNS) starts.push(await reader.start({ isLast: starts.length === LARGE_TURNS - 1 }));
   const middle = (field) => Math.round(median(starts.map((one) => one[field])));
   reportValue(`until list and conversation show: ${reader}`, middle("ms"), "ms");
+  reportValue(`until the start has ended and a post can leave: ${reader}`, middle("endedMs"), "ms");
   reportValue(`until the start has ended and a post can leave: ${reader}`, middle("cpuMs"), "ms of CPU");
   reportValue(`peak memory of the page's process in a start with ${reader}`, middle("peakMib"), "MiB");
 }

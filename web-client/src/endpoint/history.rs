@@ -21,7 +21,7 @@ use crate::failure::{Failure, corrupt};
 
 /// `PageQuery` in `ts/endpoint/history/history.ts`. A cursor in a history is a count of records and a count of re-anchors.
 #[derive(Deserialize)]
-struct PageQuery {
+pub(super) struct PageQuery {
     start: Start,
     /// With `post`: the name or address of its author.
     author: Option<String>,
@@ -29,6 +29,16 @@ struct PageQuery {
     end: Option<[u64; 2]>,
     head: Option<RecordHash>,
     limit: usize,
+}
+
+impl PageQuery {
+    /// The number of records before the page, and its limit. `None` if the page starts at a hash or a post.
+    pub(super) fn range(&self) -> Option<(u64, usize)> {
+        match self.start {
+            Start::Cursor([records, _]) | Start::Position(records) => Some((records, self.limit)),
+            Start::After(_) | Start::Post(_) => None,
+        }
+    }
 }
 
 #[derive(Deserialize)]
@@ -121,7 +131,7 @@ fn parse_author(author: &str) -> Result<AgentName, Failure> {
         .map_err(|error| Failure::new(Code::InvalidAddress, error))
 }
 
-fn lines(page: &HistoryPage) -> Result<String, Failure> {
+pub(super) fn lines(page: &HistoryPage) -> Result<String, Failure> {
     let pair = |cursor: HistoryCursor| [cursor.records, cursor.reanchors];
     let head = json!({
         "end": pair(page.snapshot.end),

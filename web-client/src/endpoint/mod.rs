@@ -13,6 +13,7 @@ mod arrivals;
 mod deliveries;
 mod deployment_check;
 mod driver;
+mod early;
 mod ending;
 mod feed_events;
 mod forgetting;
@@ -40,6 +41,7 @@ mod values;
 mod verification;
 mod views;
 
+pub use early::EarlyHandle;
 pub use handle::Handle;
 pub use opening::OpenOptions;
 pub(crate) use opening::open;

@@ -4,11 +4,12 @@
 
 use std::rc::Rc;
 
-use conclave_conversation::engine::{Engine, Local, OpenError, Startup, Step};
+use conclave_conversation::engine::{EarlyStart, Engine, Local, OpenError, Startup, Step};
 use conclave_conversation::store::{Key, Snapshot};
 use futures_util::future::join;
 
 use super::driver::context;
+use super::early::EarlyReads;
 use crate::observer::{Observer, Phase};
 use crate::platform::{BrowserRandomness, now_ms};
 use crate::store::{HostStore, StoreFailure};
@@ -37,6 +38,7 @@ pub(super) async fn verify_store(
         return Ok(Engine::open_lazy(local, source, context(&mut BrowserRandomness))?);
     }
     let rows = store.load().await?;
+    let _early = offer_early_reads(store, &rows, &local, observer).await;
     loop {
         let error = match Verification::run(store, &rows, local.clone(), observer).await {
             Err(Unverified::Refused(error)) => error,
@@ -47,11 +49,53 @@ pub(super) async fn verify_store(
     }
 }
 
+/// Lets a page read posts until the result is dropped (decision 0086). After a fault it offers nothing, and the check reports it.
+async fn offer_early_reads(
+    store: &Rc<HostStore>,
+    rows: &Snapshot,
+    local: &Local,
+    observer: &Observer,
+) -> Option<Rc<EarlyReads>> {
+    if local.verify_all || !observer.wants_early_reads() {
+        return None;
+    }
+    Startup::begin(local.clone(), rows).ok()?;
+    let (mut start, mut slices) = (
+        EarlyStart::begin(local.clone(), rows).ok()?,
+        Slices::new(observer),
+    );
+    while !start.advance().ok()? {
+        slices.pause_if_due(|| ()).await;
+    }
+    EarlyReads::offer(start.finish().ok()?, store, &local.card, observer)
+}
+
+/// Divides long work, so that a page that opens a long history keeps painting.
+struct Slices<'a> {
+    observer: &'a Observer,
+    ends_ms: u64,
+}
+
+impl<'a> Slices<'a> {
+    fn new(observer: &'a Observer) -> Self {
+        Slices { observer, ends_ms: 0 }
+    }
+
+    /// At the end of a slice, calls `report` and yields.
+    async fn pause_if_due(&mut self, report: impl FnOnce()) {
+        if now_ms() >= self.ends_ms {
+            report();
+            self.observer.give_way().await;
+            self.ends_ms = now_ms() + SLICE_MS;
+        }
+    }
+}
+
 /// A startup in progress.
 struct Verification<'a> {
     startup: Startup<'a>,
     observer: &'a Observer,
-    slice_ends_ms: u64,
+    slices: Slices<'a>,
 }
 
 impl<'a> Verification<'a> {
@@ -65,7 +109,7 @@ impl<'a> Verification<'a> {
         let mut verification = Verification {
             startup: Startup::begin(local, rows)?,
             observer,
-            slice_ends_ms: 0,
+            slices: Slices::new(observer),
         };
         let mut page = store.records_after(None).await?;
         while let Some((last, _)) = page.last() {
@@ -95,13 +139,9 @@ impl<'a> Verification<'a> {
         }
     }
 
-    /// Reports the progress and yields at the end of a slice, so that a page that opens a long history keeps painting.
     async fn pause_if_due(&mut self) {
-        if now_ms() >= self.slice_ends_ms {
-            let (done, total) = self.startup.progress();
-            self.observer.report_opening(Phase::Verifying { done, total });
-            self.observer.next_task().await;
-            self.slice_ends_ms = now_ms() + SLICE_MS;
-        }
+        let (done, total) = self.startup.progress();
+        let report = || self.observer.report_opening(Phase::Verifying { done, total });
+        self.slices.pause_if_due(report).await;
     }
 }

@@ -20,7 +20,7 @@ import { invitationOf } from "./opening/invitations.js";
 import { checkOptions } from "./options.js";
 import type { AgentPage } from "./owner/directory.js";
 import type { EndpointSettings } from "./owner/local_endpoint.js";
-import type { EndpointClient } from "./tabs/endpoint_client.js";
+import type { EarlyStore, EndpointClient } from "./tabs/endpoint_client.js";
 import { type Values, valuesOf } from "./values.js";
 
 /** The members of {@link Endpoint} for the agent's identity, its histories and its contacts. */
@@ -39,6 +39,8 @@ export abstract class EndpointBase {
    * @internal
    */
   readonly exemptValues: Values;
+  /** @internal */
+  readonly early: EarlyStore | undefined;
 
   /** Sends calls to the engine, in whichever tab or worker it runs. */
   readonly #client: EndpointClient;
@@ -51,6 +53,7 @@ export abstract class EndpointBase {
     this.user = user;
     this.values = valuesOf(client);
     this.exemptValues = valuesOf(client, true);
+    this.early = client.early;
     this.#client = client;
   }
 

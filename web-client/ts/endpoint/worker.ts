@@ -7,6 +7,8 @@ import { remoteLogger } from "../rules/log/logger.js";
 import { toCore } from "./module/core_errors.js";
 import { browser } from "./host/browser.js";
 import { requireKeyStorage } from "./host/keys/seed_vault.js";
+import type { OpeningListener } from "./owner/early_reads.js";
+import { answerAt } from "./tabs/early_port.js";
 import { tabOptions } from "./tabs/tab_options.js";
 import { acquireLock, onReleased, workerLockName } from "./host/lock.js";
 import { TabClient } from "./tabs/tab_client.js";
@@ -32,6 +34,14 @@ async function serve(port: MessagePort, { settings, credential, http, logLevels,
       resolveToken = resolve;
     });
   };
+  const onOpening: OpeningListener = (progress) => {
+    if (progress.phase !== "readable") return post({ kind: "opening", progress });
+    const { read, ...offer } = progress;
+    const { port1: own, port2: theirs } = new MessageChannel();
+    answerAt(own, read);
+    ending.signal.addEventListener("abort", () => own.close());
+    port.postMessage({ kind: "readable", offer, port: theirs } satisfies WorkerMessage, [theirs]);
+  };
   onReleased(page, ending.signal, () => ending.abort());
   // The page waits for this lock to detect that the worker is gone.
   await acquireLock(workerLockName(page), ending.signal).then(
@@ -45,10 +55,8 @@ async function serve(port: MessagePort, { settings, credential, http, logLevels,
     if (isSharedWorker) await requireKeyStorage();
     const connection = new Connection(settings.url, credential === null ? requestToken : credential, http).withLog(log);
     if (settings.user !== undefined) connection.treatAsLogin();
-    const client = await TabClient.open(
-      tabOptions(browser, settings, connection, (progress) => post({ kind: "opening", progress })),
-      ending.signal,
-    );
+    const client = TabClient.join(tabOptions(browser, settings, connection, onOpening));
+    await client.opened(ending.signal);
     const leave = (): void => void client.close().catch(log.onFailure("closing"));
     ending.signal.addEventListener("abort", leave);
     if (ending.signal.aborted) leave();

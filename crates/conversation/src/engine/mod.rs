@@ -93,7 +93,7 @@ pub use lazy::ScrubCursor;
 pub use notices::OpenPost;
 pub use protocol::{ConversationView, LockedPost};
 pub use queries::{Activity, MemoryUse, ReadState, Work};
-pub use startup::{Startup, admit_outbox};
+pub use startup::{EarlyPlan, EarlyReader, EarlyStart, Startup, admit_outbox};
 
 /// One agent's side of all its conversations.
 pub struct Engine {

@@ -15,6 +15,7 @@ mod crashes;
 mod delivering;
 mod deviating;
 mod downloads;
+mod early_reads;
 mod fencing;
 mod flooding;
 mod forgetting;

@@ -14,6 +14,8 @@ export interface Listing {
   readonly posts: ReadonlyMap<Address, number>;
   readonly invitations: ReadonlyMap<Address, Invitation>;
   readonly blocked: readonly AgentAddress[];
+  /** Whether the store's check is still running. Only certified posts can be read then, and strangers and blocks are left out. */
+  readonly isEarly: boolean;
 }
 
 function differs(before: Listing, after: Listing, address: Address): boolean {
@@ -23,6 +25,22 @@ function differs(before: Listing, after: Listing, address: Address): boolean {
     // A block holds for all devices of a user, so it can concern any conversation of two.
     (!isGroup(address) && before.blocked.join() !== after.blocked.join())
   );
+}
+
+async function listingOf(endpoint: Endpoint): Promise<Listing> {
+  const { early } = endpoint;
+  if (early?.phase === "checking") return { posts: early.posts, invitations: new Map(), blocked: [], isEarly: true };
+  const [conversations, invitations, contacts] = await Promise.all([
+    endpoint.conversations(),
+    endpoint.invitations(),
+    endpoint.contacts(),
+  ]);
+  return {
+    posts: new Map(conversations.map(({ address, posts }) => [address, posts])),
+    invitations: new Map(invitations.map((invitation) => [invitation.address, invitation])),
+    blocked: contacts.flatMap(({ agent, standing }) => (standing === "blocked" ? [agent] : [])),
+    isEarly: false,
+  };
 }
 
 export class Catalog {
@@ -47,6 +65,14 @@ export class Catalog {
     return this.#phase === "current" && this.#listing ? this.#listing : this.#reads.run();
   }
 
+  /** Like `get`, but waits for the store's check if an early listing leaves this conversation out. */
+  async about(address: Address): Promise<Listing> {
+    const listing = await this.get();
+    if (!listing.isEarly || listing.posts.has(address)) return listing;
+    await this.#endpoint.early?.checked;
+    return this.get();
+  }
+
   /** Reads the store again, and reports the conversations that differ. The next `get` repeats a read that has failed. */
   async refresh(): Promise<void> {
     await this.#reads.run().catch(this.#endpoint.log.onFailure("listing the conversations"));
@@ -69,17 +95,7 @@ export class Catalog {
   async #read(): Promise<Listing> {
     const before = this.#listing;
     this.#phase = "stale";
-    const endpoint = this.#endpoint;
-    const [conversations, invitations, contacts] = await Promise.all([
-      endpoint.conversations(),
-      endpoint.invitations(),
-      endpoint.contacts(),
-    ]);
-    const after: Listing = {
-      posts: new Map(conversations.map(({ address, posts }) => [address, posts])),
-      invitations: new Map(invitations.map((invitation) => [invitation.address, invitation])),
-      blocked: contacts.flatMap(({ agent, standing }) => (standing === "blocked" ? [agent] : [])),
-    };
+    const after = await listingOf(this.#endpoint);
     this.#listing = after;
     this.#phase = "current";
     if (before !== undefined) this.#changes.report((address) => differs(before, after, address), "history");

@@ -39,6 +39,8 @@ export class Histories {
 
   /** Reads the store. */
   async read(address: Address, after: number, limit: number): Promise<Excerpt> {
+    const early = await this.#endpoint.early?.history(address, { after, limit });
+    if (early !== undefined) return early;
     const page = await this.#endpoint.history(address, { after, limit });
     // The endpoint keeps only so many cursors for further pages. An unreleased one would push out one of the app's own.
     if (page.next !== undefined) this.#endpoint.releaseHistory(page.next);

@@ -34,6 +34,8 @@ export class Lines {
   readonly #lines = new Map<Address, Line>();
   /** The stored positions by their keys, as they were at the first read. */
   #stored: ReadonlyMap<string, Latest> | undefined;
+  /** Whether the lines were read before the store's check had ended. */
+  #areEarly = false;
 
   constructor(services: Services) {
     this.#services = services;
@@ -78,9 +80,12 @@ export class Lines {
   }
 
   /** Adds the lines of new conversations, and drops those of forgotten ones. */
-  async #linesOf({ posts, invitations }: Listing): Promise<Line[]> {
+  async #linesOf({ posts, invitations, isEarly }: Listing): Promise<Line[]> {
     const { endpoint } = this.#services;
     const stored = (this.#stored ??= new Map(await endpoint.values.list<Latest>(LATEST)));
+    // Early lines were placed without their uncertified posts. New ones begin at the stored positions again.
+    if (this.#areEarly && !isEarly) this.#lines.clear();
+    this.#areEarly = isEarly;
     // The conversations with uncertified posts.
     const busy = new Set(endpoint.state.posts.map(({ address }) => address));
     const addresses = new Set([...posts.keys(), ...invitations.keys(), ...busy]);
@@ -185,15 +190,15 @@ class Line {
   }
 
   /** Computes the line's position, and stores it at once if a later start could not compute it again. */
-  async #place({ rows, total }: Reading, last: Row | undefined): Promise<void> {
+  async #place({ rows, total, isEarly }: Reading, last: Row | undefined): Promise<void> {
     const { endpoint } = this.#services;
     // Estimate: it only orders the list, which must not wait for the deployment.
     const after = (before: Latest | undefined) => latestAfter(before, last, total, endpoint.now());
     const latest = after(this.#latest);
     const isChanged = latest.hash !== (this.#latest?.hash ?? null) || latest.posts !== (this.#latest?.posts ?? 0);
     this.#latest = latest;
-    // The conversation may have been forgotten while it was read.
-    if (rows.length === 0) this.#unstored = undefined;
+    // The conversation may have been forgotten while it was read. An early write would wait for the engine.
+    if (rows.length === 0 || isEarly) this.#unstored = undefined;
     else if (isChanged) this.#unstored = after;
     if (!isReproducible(latest, last)) await this.storePosition();
   }

@@ -108,7 +108,8 @@ export class People {
   async #check(address: Address, post: ShownPost): Promise<DeviceCheck> {
     if (post.author === this.#endpoint.address) return "ok";
     const { user, device } = await this.#member(post.author);
-    if (user === undefined) return device;
+    // The judge may have to write, which waits for the store's check.
+    if (user === undefined || (device === "ok" && this.#endpoint.early?.phase === "checking")) return device;
     const key = keyOf(post.author, post.hash, "position" in post && post.position);
     // Until the Registry has answered, the stored list decides.
     return (await this.#cache.get(key, () => this.#judge.check(address, post)))?.device ?? device;

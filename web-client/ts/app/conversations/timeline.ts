@@ -8,10 +8,13 @@ import { PageCache } from "./page_cache.js";
 import { endingOf, type Member } from "./rules/membership.js";
 import { inOrder, rowsOf, type ShownPost, uncertifiedIn } from "./rules/rows.js";
 import type { Row } from "./rules/types.js";
-import { readable, unreadOf } from "./rules/unread.js";
+import { readable, type ReadMarks, unreadOf } from "./rules/unread.js";
 import type { Move } from "./rules/window.js";
 import type { Services } from "./services.js";
 import type { Unacknowledged } from "./unread.js";
+
+/** Only the store's check finds the inbox. */
+const NO_MARKS: ReadMarks<Unacknowledged> = { deliveries: [], seen: /* @__PURE__ */ new Set() };
 
 /** A conversation at one moment. */
 export interface Reading {
@@ -24,6 +27,8 @@ export interface Reading {
   readonly pending: readonly PostEvent[];
   /** Whether the last rows are newer than posts that the endpoint has not read yet. */
   readonly hasPreview: boolean;
+  /** Whether the store's check was still running. Nothing is unread then. */
+  readonly isEarly: boolean;
   readonly members: readonly Member[];
   /** Whether retirements keep this agent from seeing another post certified. */
   readonly isEnded: boolean;
@@ -49,11 +54,12 @@ export class Timeline {
   async read(move: Move): Promise<Reading> {
     const { endpoint, catalog, people } = this.#services;
     const address = this.#address;
-    const listed = (await catalog.get()).posts.get(address) ?? 0;
+    const listing = await catalog.get();
+    const listed = listing.posts.get(address) ?? 0;
     // In this order, a post that is certified meanwhile is found twice, and not lost.
     const { pending, preview } = uncertifiedIn(endpoint.state, address);
     const uncertified = [...pending, ...preview];
-    const marks = await this.#services.unread.marksOf(address, uncertified.length > 0);
+    const marks = listing.isEarly ? NO_MARKS : await this.#services.unread.marksOf(address, uncertified.length > 0);
     const { entries, total, window } = await this.#pages.read(move, listed);
     const hasNewer = window.end < total;
     const members = await people.membersOf(address);
@@ -73,6 +79,7 @@ export class Timeline {
       total,
       pending,
       hasPreview: preview.length > 0,
+      isEarly: listing.isEarly,
       members,
       isEnded: ending !== undefined,
       unread: unread.size,

@@ -101,6 +101,10 @@ export class View implements ConversationView {
     // `onClick={markRead}` passes an event.
     const read = new Set((Array.isArray(shown) ? shown : this.#shown).map(({ hash }: Row) => hash));
     if (this.#reading === undefined || read.size === 0) return;
+    if (this.#reading.isEarly) {
+      await this.#services.endpoint.early?.checked;
+      await this.#live.load();
+    }
     const { see, acknowledge } = marksFor(read, this.#reading);
     const { unread } = this.#services;
     await Promise.all([unread.see(this.address, see), unread.acknowledge(this.address, acknowledge)]);
@@ -197,9 +201,9 @@ export class View implements ConversationView {
     const { address } = this;
     const move = this.#move;
     this.#move = "stay";
+    const { invitations, blocked, isEarly } = await catalog.about(address);
     // No row waits for this. Its answer causes another read, if it changes anything.
-    void this.#roster.refresh();
-    const { invitations, blocked } = await catalog.get();
+    if (!isEarly) void this.#roster.refresh();
     const reading = await this.#timeline.read(move);
     checkMembership(this.#written, reading.members, endpoint);
     this.#reading = reading;

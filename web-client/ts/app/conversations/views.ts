@@ -113,6 +113,7 @@ export class Views {
     const last = [...this.#lists.values()].at(-1)?.get() ?? LOADING_LIST;
     const list: LiveValue<ConversationsSnapshot> = new LiveValue(endpoint, {
       initial: { ...last, conversations: last.conversations.slice(0, limit) },
+      empty: LOADING_LIST,
       read,
       watch: (refresh) => changes.watch(refresh),
     });

@@ -78,6 +78,8 @@ function keepFields(previous: Fields, next: Fields): Fields {
 /** How a {@link LiveValue} gets its snapshots. */
 export interface LiveSource<T> {
   readonly initial: T;
+  /** What stays if the endpoint fails to open after early reads. By default `initial`. */
+  readonly empty?: T;
   /** The further fields that a failure sets, such as another flag that says "wait". */
   readonly whenFailed?: Partial<T> | undefined;
   /** Makes the next snapshot. */
@@ -197,7 +199,9 @@ export class LiveValue<T extends LoadState> implements Live<T> {
     // The app has closed the endpoint, which is no failure of a value that was read.
     if (this.#failure === undefined && hasCode(thrown, "closed") && !this.#value.isLoading) return;
     const before = this.#value.error;
-    const { error } = this.set(withError(this.#value, this.#failure ?? thrown, this.#source.whenFailed));
+    const { initial, empty = initial, whenFailed } = this.#source;
+    const kept = this.#endpoint.early?.phase === "refused" ? { ...empty, error: before } : this.#value;
+    const { error } = this.set(withError(kept, this.#failure ?? thrown, whenFailed));
     // A page may show no error. The others are the app's doing, or are in the log already.
     if (error !== before && error !== this.#failure && hasCode(error, "internal", "corrupt", "persistence-failed"))
       this.#endpoint.log.failed("refreshing a snapshot", error);

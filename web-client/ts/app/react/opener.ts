@@ -16,9 +16,13 @@ export function openerOf(first: OpenOptions, latest: () => OpenOptions): Opener 
     ({ ...options, ...(options.credential !== undefined && { credential }) }) as OpenOptions;
   let options = optionsOf(first);
   return {
-    async open(stopped) {
+    async open(stopped, showEarly) {
       options = optionsOf(latest());
-      return Endpoint.open({ ...options, signal: linkedController(stopped, options.signal).signal });
+      const onReadable = (endpoint: Endpoint): void => {
+        showEarly(endpoint);
+        options.onReadable?.(endpoint);
+      };
+      return Endpoint.open({ ...options, onReadable, signal: linkedController(stopped, options.signal).signal });
     },
     // The props and the login may have changed since the opening, and must not select another agent's store.
     reset: (closed) => Endpoint.reset({ ...options, ...(closed?.user && { user: closed.user }) } as StoreOptions),

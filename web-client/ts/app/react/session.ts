@@ -14,7 +14,8 @@ import { backoffMs } from "../../rules/util/time.js";
 const RETRY_MS = { first: 1_000, longest: 30_000 };
 
 export type SessionState =
-  | { readonly status: "opening"; readonly endpoint?: undefined; readonly error?: undefined }
+  /** `early` is the endpoint while its store is being checked. Only views can use it. */
+  | { readonly status: "opening"; readonly endpoint?: undefined; readonly error?: undefined; readonly early?: Endpoint }
   | { readonly status: ConnectionEvent["state"]; readonly endpoint: Endpoint; readonly error: Error | undefined }
   | { readonly status: "retired"; readonly endpoint: Endpoint; readonly error: Error }
   | { readonly status: "failed"; readonly endpoint?: undefined; readonly error: Error };
@@ -23,7 +24,7 @@ export const OPENING: SessionState = { status: "opening" };
 
 /** Where a session gets its endpoint. */
 export interface Opener {
-  open(signal: AbortSignal): Promise<Endpoint>;
+  open(signal: AbortSignal, onReadable: (endpoint: Endpoint) => void): Promise<Endpoint>;
   /** Deletes the store of `closed`, or the one that could not be opened. Absent if the app owns the endpoint, and closes it itself. */
   reset?(closed: Endpoint | undefined): Promise<void>;
 }
@@ -109,7 +110,10 @@ export class Session {
   /** Follows the endpoint until the signal aborts or the endpoint ends. Returns the reason for its end. */
   async #use(signal: AbortSignal): Promise<unknown> {
     this.#opened = undefined;
-    const endpoint = await this.#opener.open(signal);
+    const endpoint = await this.#opener.open(signal, (early) => {
+      // A retry keeps its error on the page, because it may fail again.
+      if (!signal.aborted && this.#state.status === "opening") this.#set({ status: "opening", early });
+    });
     if (!signal.aborted) this.#opened = endpoint;
     this.#failures = 0;
     for await (const _ of endpoint.events({ signal })) {

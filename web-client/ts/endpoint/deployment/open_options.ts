@@ -1,4 +1,5 @@
 /** Everything that an app can pass to `Endpoint.open`. JavaScript ignores a misspelt option in silence, so this also checks their names. */
+import type { Endpoint } from "../endpoint.js";
 import type { Logger } from "../../rules/log/logger.js";
 import type { AgentAddress, Invitation, Ed25519Jwk, OpeningProgress, UserAddress } from "../../rules/types.js";
 import { type Names, optionCheck } from "../../rules/util/options.js";
@@ -126,6 +127,16 @@ export interface EndpointOptions extends InvitationOptions {
   /** Called with the progress of opening, which takes a while if every signature of a long history is verified. */
   readonly onOpening?: (progress: OpeningProgress) => void;
   /**
+   * Called with the endpoint while its store is still being checked, so that a page can show `conversations` and a
+   * `conversation` at once. They have only certified posts until the check ends, and no unread marks or invitations.
+   *
+   * Nothing is signed or stored before then: such calls wait. If `Endpoint.open` rejects, the rows give way to its error. Otherwise it
+   * resolves with the same endpoint.
+   *
+   * It is not called if there is no post to show, if another tab has the store open, or with `verifyAll` or `readOnly`.
+   */
+  readonly onReadable?: (endpoint: Endpoint) => void;
+  /**
    * Where the wasm module is, when the bundler does not keep `conclave_web_client_bg.wasm` beside this module. Outside a
    * browser, a string may be a path.
    */
@@ -196,6 +207,7 @@ const OPEN: Names<OpenOptions> = {
   logger: true,
   signal: true,
   onOpening: true,
+  onReadable: true,
   wasm: true,
   accept: true,
   known: true,

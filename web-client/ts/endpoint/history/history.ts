@@ -50,6 +50,8 @@ export interface HistoryPage {
  */
 type Cursor = readonly [records: number, reanchors: number];
 
+type Caller = Pick<EndpointClient, "call">;
+
 /** Which page to read. `src/endpoint/history.rs` is the other side. */
 interface PageQuery {
   readonly start: { cursor: Cursor } | { position: number } | { after: string } | { post: string };
@@ -89,7 +91,7 @@ interface Snapshot extends SnapshotEnd {
  * @internal
  */
 export async function readLines(
-  client: EndpointClient,
+  client: Caller,
   address: Address,
   query: PageQuery,
   limit: number,
@@ -180,7 +182,7 @@ function isCount(value: unknown): value is number {
  */
 export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry> {
   readonly [Symbol.toStringTag] = "History";
-  readonly #client: EndpointClient;
+  readonly #client: Caller;
   readonly #snapshots: Snapshots;
   readonly #address: Address;
   readonly #options: HistoryOptions;
@@ -191,7 +193,7 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
    *
    * @internal
    */
-  constructor(client: EndpointClient, snapshots: Snapshots, address: Address, options: HistoryOptions) {
+  constructor(client: Caller, snapshots: Snapshots, address: Address, options: HistoryOptions) {
     bindMembers(this);
     this.#client = client;
     this.#snapshots = snapshots;

@@ -5,10 +5,12 @@
 import { settlementOf } from "../../rules/util/settlement.js";
 import { createLog } from "../log.js";
 import { loadCore } from "../module/core.js";
+import type { Endpoint } from "../endpoint.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import { browser } from "../host/browser.js";
 import type { Host } from "../host/host.js";
 import { isPlatform, selectHost } from "../host/select.js";
+import type { EarlyOffer, OpeningListener } from "../owner/early_reads.js";
 import type { EndpointSettings } from "../owner/local_endpoint.js";
 import { tabOptions } from "../tabs/tab_options.js";
 import { parseExpectedKey } from "../../rules/evidence/fingerprint.js";
@@ -19,6 +21,7 @@ import { Connection, CONNECTION } from "../transport/connection.js";
 import type { OpenOptions } from "../deployment/open_options.js";
 import type { OpeningProgress } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";
+import { Deferred } from "../../rules/util/deferred.js";
 import { unwrap } from "../../rules/util/proxy.js";
 import { workerStarter } from "./worker_choice.js";
 import {
@@ -30,17 +33,17 @@ import {
 } from "../deployment/deployment.js";
 import { findLogin } from "../deployment/login.js";
 import { encodeRegistryKey } from "../../rules/evidence/registry_key.js";
+import { EarlyClient } from "./early_client.js";
 import { applyInvitationOptions, parsePolicy } from "./invitations.js";
 import { ReadOnlyClient, readOnlyOptions } from "./read_only.js";
 
 /** Asks the Registry to make the name of a new device. */
 const NEW_DEVICE = "u-new";
 
-/** See `Endpoint.open`. `create` runs as soon as the store has an owner, so that the endpoint misses no event. */
-export async function openEndpoint<T extends object>(
-  options: OpenOptions,
-  create: (host: Host, settings: EndpointSettings, client: EndpointClient, connection: Connection) => T,
-): Promise<T> {
+type Create = (host: Host, settings: EndpointSettings, client: EndpointClient, connection: Connection) => Endpoint;
+
+/** See `Endpoint.open`. `create` runs as soon as the store can be read or has an owner, so that the endpoint misses no event. */
+export async function openEndpoint(options: OpenOptions, create: Create): Promise<Endpoint> {
   if (typeof options !== "object" || options === null) throw invalidOptions("there are no options");
   const { credential, readOnly = false } = options;
   if (typeof readOnly !== "boolean") throw invalidOptions("`readOnly` is not a boolean");
@@ -64,15 +67,14 @@ export async function openEndpoint<T extends object>(
   });
 }
 
-async function join<T extends object>(
-  options: OpenOptions,
-  create: (host: Host, settings: EndpointSettings, client: EndpointClient, connection: Connection) => T,
-): Promise<T> {
+async function join(options: OpenOptions, create: Create): Promise<Endpoint> {
   const { name, user, newDevices = "accept", admissionToken, storageName, share, signal, wasm } = options;
   // The lines get their name below, because a device learns it from its login.
   let log = createLog(options.logger);
   const phases = new Set<OpeningProgress["phase"]>();
-  const onOpening: OpenOptions["onOpening"] = (progress) => {
+  const offered = new Deferred<EarlyOffer>();
+  const onOpening: OpeningListener = (progress) => {
+    if (progress.phase === "readable") return offered.resolve(progress);
     if (!phases.has(progress.phase)) log.debug("opening", { phase: progress.phase });
     phases.add(progress.phase);
     options.onOpening?.(progress);
@@ -89,8 +91,10 @@ async function join<T extends object>(
   const problem = admissionToken !== undefined && cleartextProblem(new URL(url));
   if (problem) throw invalidOptions(`\`url\` ${problem}`);
   if (name !== undefined && user !== undefined) throw invalidOptions("pass either `name` or `user`");
-  const { verifyAll = false } = options;
+  const { verifyAll = false, onReadable } = options;
   if (typeof verifyAll !== "boolean") throw invalidOptions("`verifyAll` is not a boolean");
+  if (typeof onReadable !== "function" && onReadable !== undefined)
+    throw invalidOptions("`onReadable` is not a function");
   if (newDevices !== "accept" && newDevices !== "ask") throw invalidOptions('`newDevices` is not "accept" or "ask"');
   signal?.throwIfAborted();
   const [host, named] = selectHost(options);
@@ -98,7 +102,7 @@ async function join<T extends object>(
     throw invalidOptions("`worker` is for browsers: here, open the endpoint in a worker thread of your own");
   // Not awaited, because some browsers prompt the user.
   void requestPersistence();
-  const startWorker = host === browser ? workerStarter({ ...options, onOpening }) : undefined;
+  const startWorker = host === browser ? workerStarter(options, onOpening) : undefined;
   // Preload the module, also for a later takeover. A load failure is reported when the module is needed.
   if (startWorker === undefined && isPlatform(host)) void settlementOf(loadCore(wasm));
   const login = name === undefined ? await findLogin(beforeLogin, user, signal) : undefined;
@@ -118,6 +122,7 @@ async function join<T extends object>(
     address: storedAddress(url),
     confirmAddress: options.confirmAddress === true,
     verifyAll,
+    readsEarly: onReadable !== undefined,
     admissionToken,
     store,
     isShared: share !== false,
@@ -126,32 +131,44 @@ async function join<T extends object>(
     wasm,
   };
   onOpening({ phase: "waiting-for-store" });
-  const client = await TabClient.open(
-    {
-      ...tabOptions(host, settings, connection, onOpening),
-      startWorker: startWorker?.(settings, log),
-      waitsForRoom: host === browser,
-    },
-    signal,
-  );
-  try {
-    const registered = name ?? (await client.call("name", [], signal));
-    const endpoint = create(host, { ...settings, name: registered }, client, connection);
-    // The store's owner may use another address and credential, so each tab checks its own. Registering has done that.
-    const key = phases.has("registering")
-      ? undefined
-      : await abortable(choice.registryKey ?? askForRegistryKey(connection), signal);
-    if (key !== undefined) await client.call("checkRegistryKey", [key], signal);
-    // The owner answers in order, so `state` is complete after this response.
-    await client.call("admitAddress", [settings.address, settings.confirmAddress], signal);
-    await choice.remember?.();
-    applyInvitationOptions(client, options);
-    log.info("endpoint opened", { agent: `agent:${registered}` });
-    return endpoint;
-  } catch (thrown) {
-    await client.close();
-    throw thrown;
-  }
+  const client = TabClient.join({
+    ...tabOptions(host, settings, connection, onOpening),
+    startWorker: startWorker?.(settings, log),
+    waitsForRoom: host === browser,
+  });
+  const opened = client.opened(signal);
+  const endpointOf = (registered: string, through: EndpointClient): Endpoint =>
+    create(host, { ...settings, name: registered }, through, connection);
+
+  const finish = async (early?: Endpoint): Promise<Endpoint> => {
+    await opened;
+    try {
+      const endpoint = early ?? endpointOf(name ?? (await client.call("name", [], signal)), client);
+      // The store's owner may use another address and credential, so each tab checks its own. Registering has done that.
+      const key = phases.has("registering")
+        ? undefined
+        : await abortable(choice.registryKey ?? askForRegistryKey(connection), signal);
+      if (key !== undefined) await client.call("checkRegistryKey", [key], signal);
+      // The owner answers in order, so `state` is complete after this response.
+      await client.call("admitAddress", [settings.address, settings.confirmAddress], signal);
+      await choice.remember?.();
+      applyInvitationOptions(client, options);
+      log.info("endpoint opened", { agent: endpoint.address });
+      return endpoint;
+    } catch (thrown) {
+      await client.close();
+      throw thrown;
+    }
+  };
+
+  const offer = await Promise.race([offered.promise, opened]);
+  if (!offer) return finish();
+  const outcome = new Deferred<Endpoint>();
+  const early = endpointOf(offer.name, new EarlyClient(client, offer, outcome.promise));
+  finish(early).then(outcome.resolve, outcome.reject);
+  // On its own, so that an error of the app is reported and does not end the opening.
+  queueMicrotask(() => onReadable?.(early));
+  return outcome.promise;
 }
 
 /** Returns the connection of the `backend` option, or creates a new connection. */

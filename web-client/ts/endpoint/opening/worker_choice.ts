@@ -5,6 +5,7 @@ import { settlementOf } from "../../rules/util/settlement.js";
 import { startDedicated, startShared } from "../../worker_starters.js";
 import { compileCore } from "../module/core.js";
 import { ConclaveError, hasCode, invalidOptions } from "../../rules/errors.js";
+import type { OpeningListener } from "../owner/early_reads.js";
 import type { EndpointSettings } from "../owner/local_endpoint.js";
 import type { TabOptions } from "../tabs/tab_client.js";
 import { runInWorker, watchEarly, type WorkerChoice } from "../tabs/worker_host.js";
@@ -15,9 +16,9 @@ import { isUrl } from "../../rules/util/kinds.js";
 type WorkerStarter = (settings: EndpointSettings, log: Log) => TabOptions["startWorker"];
 
 /** Returns a factory for `startWorker`, or `undefined` if the endpoint should run in this context. */
-export function workerStarter(options: OpenOptions): WorkerStarter | undefined {
-  const { worker, credential, onOpening, wasm } = options;
-  if (worker === undefined) return defaultStarter(options);
+export function workerStarter(options: OpenOptions, onOpening: OpeningListener): WorkerStarter | undefined {
+  const { worker, credential, wasm } = options;
+  if (worker === undefined) return defaultStarter(options, onOpening);
   if (worker === false) return undefined;
   const isOwn =
     typeof worker === "function" ||
@@ -51,7 +52,7 @@ export function workerStarter(options: OpenOptions): WorkerStarter | undefined {
  * Uses a dedicated worker if a page can start one. The page compiles the module and posts it. So all its endpoints share one
  * download, and the page can take over without the network.
  */
-function defaultStarter(options: OpenOptions): WorkerStarter | undefined {
+function defaultStarter(options: OpenOptions, onOpening: OpeningListener): WorkerStarter | undefined {
   if (!("document" in globalThis) || typeof Worker === "undefined" || conflictWithWorker(options) !== undefined)
     return undefined;
   const http = parseHttpOptions(options);
@@ -60,7 +61,7 @@ function defaultStarter(options: OpenOptions): WorkerStarter | undefined {
   return (settings, log) => async (signal) => {
     try {
       const withModule = async () => ({ ...settings, wasm: await compileCore(options.wasm) });
-      return await runInWorker(startDedicated, withModule, options.credential, http, options.onOpening, log, signal);
+      return await runInWorker(startDedicated, withModule, options.credential, http, onOpening, log, signal);
     } catch (thrown) {
       // The worker did not start, or cannot receive the module. If that was not the cause, the page gets the same error.
       if (!hasCode(thrown, "module-unavailable", "invalid-options")) throw thrown;

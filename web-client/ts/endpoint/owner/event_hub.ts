@@ -7,15 +7,16 @@ import { withoutQuotation } from "../../rules/log/line.js";
 import type { Log } from "../../rules/log/log.js";
 import { fromCore } from "../module/core_errors.js";
 import { ConclaveError } from "../../rules/errors.js";
-import type { Host } from "../host/host.js";
+import type { Database, Host } from "../host/host.js";
 import { KnownKeys } from "../host/keys/known_keys.js";
 import type { RawEvent, RawPostEvent, Watcher } from "./messages.js";
 import { LiveState } from "./live_state.js";
-import type { AgentAddress, OpeningProgress } from "../../rules/types.js";
-import type { OpenOptions } from "../deployment/open_options.js";
+import type { EarlyHandle } from "../../conclave_web_client.js";
+import type { AgentAddress } from "../../rules/types.js";
 import { Broadcast } from "../../rules/util/broadcast.js";
 import { Deferred } from "../../rules/util/deferred.js";
 import { nextTask } from "../time/yield.js";
+import { type EarlyOffer, EarlyReads, type OpeningListener } from "./early_reads.js";
 import { StorageUse } from "./storage_use.js";
 
 /** Keeps the latest event of each subject, and passes every event to the watchers. */
@@ -33,20 +34,33 @@ export class EventHub {
   readonly keys = new KnownKeys();
   /** The module calls this and the next: to yield, and to report its start-up. */
   readonly nextTask = nextTask;
-  readonly opening: (progress: OpeningProgress) => void;
+  readonly opening: OpeningListener;
+  /** Whether the module should call `readable`. */
+  readonly wantsEarlyReads: () => boolean;
   /** The module calls it when the topics that it reads may have changed. `PushReconciler` sets it. */
   topicsChanged: () => void = () => undefined;
   /** Present in a Durable Object, whose engine loads conversations on demand. */
   readonly #lazy: Host["lazy"];
   #connection: ConnectionEvent | undefined;
+  #earlyReads: EarlyReads | undefined;
 
-  constructor(host: Host, store: string, onOpening: OpenOptions["onOpening"], log: Log) {
+  constructor(host: Host, store: string, onOpening: OpeningListener | undefined, log: Log, readsEarly = false) {
     this.log = log;
     this.#lazy = host.lazy;
     this.storage = new StorageUse(host, store, (event) => this.#emit(event));
     this.opening = (progress) => onOpening?.(progress);
+    this.wantsEarlyReads = () => readsEarly;
     this.#emitConnection("connecting");
     void this.storage.refresh();
+  }
+
+  readable(name: string, posts: EarlyOffer["posts"], database: Database, handle: EarlyHandle): void {
+    const reads = (this.#earlyReads = new EarlyReads(database, handle));
+    this.opening({ phase: "readable", name, posts, read: (call) => reads.read(call) });
+  }
+
+  giveWay(): Promise<void> {
+    return this.#earlyReads?.giveWay() ?? nextTask();
   }
 
   progress(event: RawEvent): void {

@@ -6,7 +6,7 @@ import { remoteLogger } from "../../rules/log/logger.js";
 import { settlementOf } from "../../rules/util/settlement.js";
 import type { WasmSource } from "../module/source.js";
 import type { Login } from "../deployment/login.js";
-import type { OpenOptions, Policy } from "../deployment/open_options.js";
+import type { Policy } from "../deployment/open_options.js";
 import type { Handle } from "../../conclave_web_client.js";
 import type { Core } from "../module/core.js";
 import { fromCore } from "../module/core_errors.js";
@@ -24,10 +24,11 @@ import { CoreTransport } from "./core_transport.js";
 import { createUpload } from "./create_upload.js";
 import { askForUserId, listAgents } from "./directory.js";
 import { OBJECT_BACKLOG_BYTES } from "./backlog.js";
+import type { OpeningListener } from "./early_reads.js";
 import { EventHub } from "./event_hub.js";
 import { withStoreNamed } from "./name_taken.js";
 import { listValues, type RawValue, readValue, writeValue } from "./value_rows.js";
-import { isNewer, migrateValues, newerValues, readValuesVersion } from "./values_version.js";
+import { isCurrent, isNewer, migrateValues, newerValues, readValuesVersion } from "./values_version.js";
 import { OpenedReports } from "./opened_reports.js";
 import { PushReconciler } from "./push/reconciler.js";
 import type { Target } from "./push/recipient.js";
@@ -48,6 +49,8 @@ export interface EndpointSettings extends Partial<Login> {
   readonly address: string;
   readonly confirmAddress: boolean;
   readonly verifyAll: boolean;
+  /** Whether a page waits to show the store before its check has ended: the option `onReadable`. */
+  readonly readsEarly?: boolean;
   /** The result of `encodeRegistryKey`. */
   readonly registryKey: string | undefined;
   /** The fingerprint of that key. */
@@ -236,7 +239,7 @@ export async function openLocalEndpoint(
   host: Host,
   settings: EndpointSettings,
   connection: Connection,
-  onOpening: OpenOptions["onOpening"],
+  onOpening: OpeningListener | undefined,
   signal: AbortSignal,
 ): Promise<LocalEndpoint> {
   const { name, principalId, store, wasm } = settings;
@@ -246,7 +249,7 @@ export async function openLocalEndpoint(
   );
   if (isNewer(values)) throw newerValues(values);
   const log = connection.log.child(settings.user ?? name);
-  const events = new EventHub(host, store, onOpening, log);
+  const events = new EventHub(host, store, onOpening, log, settings.readsEarly && isCurrent(values));
   const backlogBytes = host.lazy && OBJECT_BACKLOG_BYTES;
   const transport = new CoreTransport(connection.withLog(log), (event) => events.progress(event), backlogBytes);
   // Not raced against the signal: the module stops itself, and has closed the store when this rejects.

@@ -36,6 +36,10 @@ export async function readValuesVersion(databases: Databases, store: string): Pr
 
 export const isNewer = ({ version }: ValuesVersion): boolean => version > VALUE_MIGRATIONS.length;
 
+/** Whether no migration is due or unfinished. */
+export const isCurrent = ({ version, after }: ValuesVersion): boolean =>
+  version === VALUE_MIGRATIONS.length && after === undefined;
+
 export const newerValues = ({ version }: ValuesVersion): ConclaveError =>
   new ConclaveError(
     "newer-schema",

@@ -43,8 +43,8 @@ export interface TabOptions extends Sharing {
   readonly log: Log;
   /** Whether a full storage only pauses the endpoint. A worker ends, and its page pauses. */
   readonly waitsForRoom?: boolean;
-  /** Runs the endpoint in this context. Called with the store's lock held. */
-  readonly run: (signal: AbortSignal) => Promise<LocalEndpoint>;
+  /** Runs the endpoint in this context. Called with the store's lock held. `isTakeover` says that the tab has had an owner before. */
+  readonly run: (signal: AbortSignal, isTakeover: boolean) => Promise<LocalEndpoint>;
   /** Starts a worker that queues for the lock in place of this context. Gives `undefined` if no worker can run. */
   readonly startWorker?: ((signal: AbortSignal) => Promise<RunningWorker | undefined>) | undefined;
 }
@@ -84,21 +84,25 @@ export class TabClient implements EndpointClient {
     this.#subscription = new SubscriptionSlot(host, store, log);
   }
 
+  /** Begins to become the owner, or to connect to it. Calls wait until then. */
+  static join(options: TabOptions): TabClient {
+    const client = new TabClient(options);
+    client.#presence.enter();
+    return client;
+  }
+
   /**
-   * Becomes the owner or connects to it. If `signal` aborts, releases everything and rejects with the signal's reason.
+   * Resolves when the tab has an owner. If `signal` aborts, releases everything and rejects with the signal's reason.
    *
    * @throws {@link ConclaveError}.
    */
-  static async open(options: TabOptions, signal: AbortSignal | undefined): Promise<TabClient> {
-    const client = new TabClient(options);
-    client.#presence.enter();
+  async opened(signal: AbortSignal | undefined): Promise<void> {
     try {
-      await abortable(client.#link.connected, signal);
+      await abortable(this.#link.connected, signal);
     } catch (thrown) {
-      await client.close();
-      throw thrown instanceof Ended ? thrown.failure : thrown;
+      await this.close();
+      throw thrown instanceof Ended ? (thrown.failure ?? thrown.errorFor("open", false)) : thrown;
     }
-    return client;
   }
 
   async call<O extends Operation>(operation: O, args: ArgumentsOf<O>, signal?: AbortSignal): Promise<ResultOf<O>> {
@@ -191,7 +195,7 @@ export class TabClient implements EndpointClient {
     this.#take(this.#election.announce("opening"));
     this.#peers.onFault?.(signal, (reason) => this.#restart(reason));
     if (this.#link.wasEverConnected && this.#peers.onFault) await requireStore(this.#options);
-    const endpoint = await this.#options.run(signal);
+    const endpoint = await this.#options.run(signal, this.#link.wasEverConnected);
     // The tab left while the endpoint was still opening.
     if (signal.aborted) return endpoint.close();
 

@@ -2,8 +2,8 @@
  * Pages and workers both run the engine when they hold a store's lock, and must start it in the same way. This builds the options of their
  * `TabClient`, which itself knows nothing about opening an engine.
  */
-import type { OpenOptions } from "../deployment/open_options.js";
 import type { Host } from "../host/host.js";
+import type { OpeningListener } from "../owner/early_reads.js";
 import { type EndpointSettings, openLocalEndpoint } from "../owner/local_endpoint.js";
 import type { Connection } from "../transport/connection.js";
 import type { TabOptions } from "./tab_client.js";
@@ -13,10 +13,11 @@ export function tabOptions(
   host: Host,
   settings: EndpointSettings,
   connection: Connection,
-  onOpening: OpenOptions["onOpening"],
+  onOpening: OpeningListener | undefined,
 ): TabOptions {
   const { name, principalId, fingerprint, store, isShared } = settings;
-  const run = (signal: AbortSignal) => openLocalEndpoint(host, settings, connection, onOpening, signal);
+  const run: TabOptions["run"] = (signal, isTakeover) =>
+    openLocalEndpoint(host, isTakeover ? { ...settings, readsEarly: false } : settings, connection, onOpening, signal);
   return {
     host,
     store,

@@ -6,10 +6,10 @@ import type { Log } from "../../rules/log/log.js";
 import type { Level, LogRecord } from "../../rules/log/logger.js";
 import { fromCore } from "../module/core_errors.js";
 import { ConclaveError } from "../../rules/errors.js";
+import type { EarlyOffer, OpeningListener } from "../owner/early_reads.js";
 import type { EndpointSettings } from "../owner/local_endpoint.js";
 import { checkToken, type Credential } from "../transport/credential.js";
 import type { HttpSettings } from "../transport/http_options.js";
-import type { EndpointOptions } from "../deployment/open_options.js";
 import type { OpeningProgress } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";
 import { Deferred } from "../../rules/util/deferred.js";
@@ -17,6 +17,7 @@ import { describeError } from "../../rules/util/foreign_error.js";
 import { isError } from "../../rules/util/kinds.js";
 import { acquireLock, onReleased, workerLockName } from "../host/lock.js";
 import { onSuspend } from "../host/page_lifecycle.js";
+import { askAt } from "./early_port.js";
 
 /** A worker that the app keeps, or a function that starts one for this endpoint. Only the second kind is ever terminated. */
 export type WorkerChoice = Worker | SharedWorker | (() => Worker | SharedWorker);
@@ -47,6 +48,7 @@ export type WorkerMessage =
   | { readonly kind: "started" | "ready" | "closed" }
   | { readonly kind: "failed"; readonly failure: object }
   | { readonly kind: "opening"; readonly progress: OpeningProgress }
+  | { readonly kind: "readable"; readonly offer: Omit<EarlyOffer, "read">; readonly port: MessagePort }
   | { readonly kind: "credential" }
   | LogRecord;
 
@@ -87,7 +89,7 @@ export async function runInWorker(
   getSettings: () => Promise<EndpointSettings>,
   credential: Credential | undefined,
   http: HttpSettings,
-  onOpening: EndpointOptions["onOpening"],
+  onOpening: OpeningListener,
   log: Log,
   signal: AbortSignal,
 ): Promise<RunningWorker> {
@@ -119,7 +121,8 @@ export async function runInWorker(
     }
     if (data.kind === "ready") ready.resolve();
     else if (data.kind === "closed") closed.resolve();
-    else if (data.kind === "opening") onOpening?.(data.progress);
+    else if (data.kind === "opening") onOpening(data.progress);
+    else if (data.kind === "readable") onOpening({ ...data.offer, read: askAt(data.port) });
     else if (data.kind === "log") log.forward(data);
     else if (data.kind === "failed") fail(fromCore(data.failure));
     else if (data.kind === "credential" && typeof credential === "function") {

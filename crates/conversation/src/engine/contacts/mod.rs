@@ -27,6 +27,7 @@ pub(crate) use self::parties::Party;
 pub use self::push::{PushReceiver, PushTopic};
 pub(crate) use self::quotas::full_member;
 pub use self::usage::Standing;
+pub(crate) use self::views::welcome_entries;
 pub use self::views::{ContactView, PendingInvitation};
 
 /// A conversation's new verdict, or its move to or from the strangers' quotas.

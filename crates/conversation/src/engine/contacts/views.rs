@@ -2,9 +2,11 @@
 
 use conclave_crypto::{AgentCard, AgentId};
 
-use super::usage::Standing;
+use super::usage::{Standing, UsageTracker};
 use crate::binding::{ConversationTopic, TopicKeys};
-use crate::engine::topics::Watched;
+use crate::engine::io::Local;
+use crate::engine::protocol::Conversations;
+use crate::engine::topics::{Topics, Watched};
 use crate::membership::Membership;
 
 /// A conversation that a stranger began, and that the owner has neither accepted nor answered.
@@ -49,4 +51,18 @@ pub struct ContactView<'a> {
     pub used_bytes: u64,
     /// The value of `used_bytes` at which its posts wait for the owner, or for the quota to grow.
     pub quota_bytes: u64,
+}
+
+/// The entries that are neither a stranger's conversation nor the direct one with a blocked agent.
+pub(crate) fn welcome_entries<'a>(local: &Local, topics: &'a Topics) -> impl Iterator<Item = &'a Watched> {
+    let (mut tracker, local_id) = (
+        UsageTracker::new(&local.card, &local.policy),
+        local.card.agent_id(),
+    );
+    // A standing follows from the owner's choices alone.
+    tracker.count(topics, &Conversations::new());
+    topics.iter().filter(move |watched| {
+        let is_blocked = |peer: &AgentCard| tracker.usage(&peer.agent_id()).standing == Standing::Blocked;
+        !tracker.is_strangers(watched) && !watched.peer(&local_id).is_some_and(is_blocked)
+    })
 }

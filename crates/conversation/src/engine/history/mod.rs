@@ -273,7 +273,7 @@ fn head_before(chain: &Chain, cursor: HistoryCursor) -> Option<RecordHash> {
 }
 
 /// Limits the number of items in a page. An item carries up to two statements per member.
-fn items_of_a_page(items_max: usize, members: usize) -> usize {
+pub(crate) fn items_of_a_page(items_max: usize, members: usize) -> usize {
     items_max.min(HISTORY_PAGE_STATEMENTS_MAX / (2 * members)).max(1)
 }
 

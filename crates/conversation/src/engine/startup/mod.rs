@@ -3,6 +3,7 @@
 //! Every row is verified before use. One invalid row fails the startup; nothing is repaired, skipped or deleted.
 //! The signatures of old records were verified before, so a MAC stands for them (decision 0085).
 
+mod early;
 mod transport;
 mod watched;
 
@@ -28,6 +29,7 @@ use crate::store::transition::{BindIdentity, KeepMac};
 use crate::store::{Key, KeyPart, Row, Snapshot, Table};
 use crate::values::ConversationId;
 
+pub use self::early::{EarlyPlan, EarlyReader, EarlyStart};
 pub use self::transport::admit_outbox;
 pub(super) use self::transport::{load_pending, next_number};
 pub(super) use self::watched::load_watched;

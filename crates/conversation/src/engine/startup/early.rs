@@ -1,0 +1,181 @@
+//! Reads posts from a store whose check has not ended, so that a page can show them at once (decision 0086). Start at
+//! `EarlyReader`.
+//!
+//! It verifies all that it returns, and can neither sign nor store. Its cost does not depend on the length of any history.
+
+use std::ops::Range;
+
+use litemap::LiteMap;
+
+use crate::certificates::EvidenceMemory;
+use crate::engine::contacts::welcome_entries;
+use crate::engine::history::{HistoryCursor, HistoryPage, HistorySnapshot, items_of_a_page};
+use crate::engine::io::{Corruption, Local};
+use crate::engine::protocol::stored::{Trust, load_certified, load_membership, require};
+use crate::engine::topics::{Topics, Watched};
+use crate::membership::Membership;
+use crate::store::rows::{
+    AnchorRow, CertifiedRecordRow, ConversationStateRow, MembershipRow, WatchedConversationRow,
+};
+use crate::store::{Key, Read, Row, Snapshot};
+use crate::values::ConversationId;
+
+/// Builds an [`EarlyReader`], one conversation at a time, so that the caller can pause in between.
+pub struct EarlyStart<'a> {
+    rows: &'a Snapshot,
+    local: Local,
+    unloaded: std::vec::IntoIter<WatchedConversationRow>,
+    entries: LiteMap<ConversationId, Box<Watched>>,
+}
+
+impl<'a> EarlyStart<'a> {
+    /// `rows` are those of [`Startup::begin`](super::Startup::begin), which must have accepted them.
+    ///
+    /// # Errors
+    /// If an entry's row is malformed.
+    pub fn begin(local: Local, rows: &'a Snapshot) -> Result<Self, Corruption> {
+        Ok(EarlyStart {
+            rows,
+            local,
+            unloaded: rows.rows()?.into_iter(),
+            entries: LiteMap::new(),
+        })
+    }
+
+    /// Verifies the members of one more conversation or contact. Returns true when none is left.
+    ///
+    /// # Errors
+    /// If they do not verify.
+    pub fn advance(&mut self) -> Result<bool, Corruption> {
+        // An invitation that is not stored has no post, and says nothing about a contact.
+        let matters =
+            |row: &WatchedConversationRow| row.canonical_membership.is_none() || row.consent.is_decided();
+        let Some(mut row) = self.unloaded.find(matters) else {
+            return Ok(true);
+        };
+        let id = row.conversation_id;
+        let text = match row.canonical_membership.take() {
+            Some(text) => text,
+            None => {
+                self.rows
+                    .required::<MembershipRow>(&Key::of(id))?
+                    .canonical_membership
+            }
+        };
+        let memory = &mut EvidenceMemory::new(0);
+        let membership = load_membership(&row, &text, &id, &Trust::new(&self.local, memory))?;
+        let is_own = membership.contains(&self.local.card.agent_id());
+        require(&row, is_own, "the agent is not a member")?;
+        let watched = Watched::new(row, membership, &self.local.key);
+        self.entries.insert(id, Box::new(watched));
+        Ok(false)
+    }
+
+    /// Verifies the remaining members, and returns the reader.
+    ///
+    /// # Errors
+    /// As [`advance`](Self::advance), or if a conversation's state is malformed.
+    pub fn finish(mut self) -> Result<EarlyReader, Corruption> {
+        while !self.advance()? {}
+        let (topics, mut conversations) = (Topics::new(self.entries, 0), LiteMap::new());
+        for watched in welcome_entries(&self.local, &topics) {
+            let state: Option<ConversationStateRow> = self.rows.row(&Key::of(watched.id()))?;
+            if let Some(state) = state.filter(|state| state.head_record_hash.is_some()) {
+                conversations.insert(watched.id(), (watched.membership().clone(), state));
+            }
+        }
+        Ok(EarlyReader {
+            local: self.local,
+            memory: EvidenceMemory::default(),
+            conversations,
+        })
+    }
+}
+
+/// Reads the certified posts of a store that has no engine yet.
+///
+/// It leaves out the conversations of strangers and of blocked agents, because a page shows those differently.
+pub struct EarlyReader {
+    local: Local,
+    memory: EvidenceMemory,
+    conversations: LiteMap<ConversationId, (Membership, ConversationStateRow)>,
+}
+
+/// The records of an early page.
+#[derive(Clone, Debug)]
+pub struct EarlyPlan {
+    conversation_id: ConversationId,
+    ordinals: Range<u64>,
+}
+
+impl EarlyPlan {
+    /// The store reads that the page needs.
+    pub fn reads(&self) -> Vec<Read> {
+        let id = self.conversation_id;
+        let record = |ordinal| Read::Row(CertifiedRecordRow::TABLE, CertifiedRecordRow::key_of(id, ordinal));
+        let anchors = Read::Prefix(AnchorRow::TABLE, Key::of(id));
+        self.ordinals.clone().map(record).chain([anchors]).collect()
+    }
+}
+
+impl EarlyReader {
+    /// Each conversation that can be read, with the number of posts that its stored head claims.
+    pub fn conversations(&self) -> impl Iterator<Item = (&Membership, u64)> {
+        let conversations = self.conversations.values();
+        conversations.map(|(membership, state)| (membership, state.records().unwrap_or_default()))
+    }
+
+    /// Plans a page of at most `items_max` records, after the first `after`. Returns `None` for any other conversation.
+    pub fn plan(&self, conversation_id: ConversationId, after: u64, items_max: usize) -> Option<EarlyPlan> {
+        let (membership, state) = self.conversations.get(&conversation_id)?;
+        let end = after.saturating_add(items_of_a_page(items_max, membership.len()) as u64);
+        Some(EarlyPlan {
+            conversation_id,
+            ordinals: after..end.min(state.records()?).max(after),
+        })
+    }
+
+    /// Verifies a page from the results of its [reads](EarlyPlan::reads). The page has no re-anchors, and its cursors count none.
+    ///
+    /// Every signature is verified, each record must extend the one before it on the page, and the conversation's last record
+    /// must be its head. Only the store's check proves the positions.
+    ///
+    /// # Errors
+    /// For the first row that is missing or does not verify.
+    pub fn read(&mut self, plan: &EarlyPlan, rows: &Snapshot) -> Result<HistoryPage, Corruption> {
+        let id = plan.conversation_id;
+        let unknown = || Corruption::at(MembershipRow::TABLE, &Key::of(id), "the plan is of another store");
+        let (membership, state) = self.conversations.get(&id).ok_or_else(unknown)?;
+        let records = state.records().unwrap_or_default();
+        let mut trust = Trust::new(&self.local, &mut self.memory);
+        let (mut items, mut previous) = (Vec::new(), None);
+        for ordinal in plan.ordinals.clone() {
+            let row: CertifiedRecordRow = rows.required(&CertifiedRecordRow::key_of(id, ordinal))?;
+            let record = load_certified(rows, ordinal, &row.record_hash, membership, &mut trust)?;
+            let extends = previous.is_none() || record.record().position().record_hash == previous;
+            require(&row, extends, "the record does not extend the one before")?;
+            previous = Some(row.record_hash);
+            let is_head = previous == state.head_record_hash;
+            require(
+                state,
+                is_head == (ordinal + 1 == records),
+                "the head is not the chain's end",
+            )?;
+            items.push(record.to_value().into());
+        }
+        let cursor = |records| HistoryCursor {
+            records,
+            reanchors: 0,
+        };
+        Ok(HistoryPage {
+            membership: membership.clone(),
+            snapshot: HistorySnapshot {
+                end: cursor(records),
+                head: state.head_record_hash,
+            },
+            start: cursor(plan.ordinals.start),
+            next: cursor(plan.ordinals.end),
+            items,
+        })
+    }
+}

@@ -1,0 +1,146 @@
+//! Tests what a page can read before the store's check has ended (decision 0086). Member 0 owns the store.
+
+use conclave_conversation::engine::history::{HistoryPage, HistoryStart};
+use conclave_conversation::engine::{Choice, Corruption, EarlyReader, EarlyStart};
+use conclave_conversation::membership::Membership;
+use conclave_conversation::store::rows::CertifiedRecordRow;
+use conclave_conversation::store::{Row, Snapshot, Table};
+use conclave_conversation::values::CatchUpItem;
+use conclave_crypto::hook::verifications;
+
+use super::users::world_of;
+use super::world::World;
+
+fn reader(world: &World, rows: &Snapshot) -> EarlyReader {
+    let start = EarlyStart::begin(world.members[0].local(), rows);
+    start.and_then(EarlyStart::finish).unwrap()
+}
+
+fn read(world: &World, rows: &Snapshot, after: u64, limit: usize) -> Result<HistoryPage, Corruption> {
+    let mut reader = reader(world, rows);
+    let plan = reader.plan(*world.everyone().conversation_id(), after, limit);
+    let (plan, mut answers) = (plan.unwrap(), Snapshot::new());
+    for read in plan.reads() {
+        answers.add_answer(&read, rows.read(&read));
+    }
+    reader.read(&plan, &answers)
+}
+
+fn with_posts(posts: usize) -> World {
+    let mut world = World::new(2);
+    for number in 0..posts {
+        assert!(world.post(number % 2, &world.everyone(), &format!("post {number}")));
+    }
+    world
+}
+
+fn record(world: &World, rows: &Snapshot, ordinal: u64) -> CertifiedRecordRow {
+    let key = CertifiedRecordRow::key_of(*world.everyone().conversation_id(), ordinal);
+    rows.row(&key).unwrap().unwrap()
+}
+
+fn put(rows: &mut Snapshot, row: &CertifiedRecordRow) {
+    rows.insert(Table::CertifiedRecords, row.key(), row.encode());
+}
+
+#[test]
+fn an_early_page_has_the_records_of_the_engines_page_also_across_a_reanchor() {
+    let mut world = with_posts(3);
+    let everyone = world.everyone();
+    world.restart_router(2);
+    world.run_out();
+    assert!(world.post(0, &everyone, "after the restore"));
+    let rows = world.members[0].store.snapshot();
+    for after in 0..6 {
+        let start = HistoryStart::AfterRecords(after);
+        let engine = &mut world.members[0].engine.as_mut().unwrap();
+        let plan = engine.plan_history(everyone.conversation_id(), None, start, 10);
+        let mut expected = engine.read_history(plan.unwrap(), &rows).unwrap();
+        assert_eq!(expected.snapshot.end.reanchors, 1);
+        expected
+            .items
+            .retain(|item| matches!(item, CatchUpItem::CertifiedRecord(_)));
+        let early = read(&world, &rows, after, 10).unwrap();
+        assert_eq!(early.items, expected.items);
+        assert_eq!(early.snapshot.end.records, 4);
+    }
+    assert_eq!(read(&world, &rows, 1, 2).unwrap().next.records, 3);
+}
+
+#[test]
+fn the_last_page_costs_the_same_whatever_the_length_of_the_history() {
+    let [short, long] = [3, 12].map(|posts| {
+        let world = with_posts(posts);
+        let mut rows = world.members[0].store.snapshot();
+        for old in 0..posts as u64 - 2 {
+            let key = record(&world, &rows, old).key();
+            rows.remove(Table::CertifiedRecords, &key);
+        }
+        let before = verifications();
+        assert_eq!(read(&world, &rows, posts as u64 - 2, 2).unwrap().items.len(), 2);
+        verifications() - before
+    });
+    assert!(short > 0);
+    assert_eq!(long, short);
+}
+
+// CONV-G11
+#[test]
+fn a_changed_missing_or_swapped_record_gives_no_page() {
+    let world = with_posts(4);
+    let sound = world.members[0].store.snapshot();
+    let moved = |from, ordinal| CertifiedRecordRow {
+        ordinal,
+        ..record(&world, &sound, from)
+    };
+    let mut forged = record(&world, &sound, 2);
+    forged.packed.votes = record(&world, &sound, 1).packed.votes;
+    for (rows, after, problem) in [
+        (vec![forged], 1, "does not verify"),
+        (vec![moved(1, 2), moved(2, 1)], 1, "does not extend"),
+        (vec![moved(2, 3)], 3, "not the chain's end"),
+        (vec![moved(3, 2)], 2, "not the chain's end"),
+    ] {
+        let mut damaged = sound.clone();
+        rows.iter().for_each(|row| put(&mut damaged, row));
+        let error = read(&world, &damaged, after, 4).unwrap_err().to_string();
+        assert!(error.contains(problem), "{error}");
+    }
+    let mut damaged = sound.clone();
+    damaged.remove(Table::CertifiedRecords, &record(&world, &sound, 2).key());
+    assert!(read(&world, &damaged, 1, 4).is_err());
+}
+
+#[test]
+fn strangers_and_blocked_users_are_left_out() {
+    let mut world = world_of(&["owner", "dana", "dana", "eve", "eve", "stranger", "silent"]);
+    let direct = |world: &World, other| world.membership(&[0, other]);
+    let group = world.membership(&[0, 1, 3]);
+    for (author, membership) in [
+        (0, direct(&world, 1)),
+        (2, direct(&world, 2)),
+        (0, direct(&world, 3)),
+        (0, group.clone()),
+        (5, direct(&world, 5)),
+    ] {
+        assert!(world.post(author, &membership, "hello"));
+    }
+    let card = |world: &World, member: usize| world.members[member].agent.card.clone();
+    // Eve's blocked device has no conversation of its own.
+    world.choose(0, Choice::Block(card(&world, 4)));
+    world.choose(0, Choice::Know(card(&world, 6)));
+
+    let reader = reader(&world, &world.members[0].store.snapshot());
+    let listed: Vec<(&Membership, u64)> = reader.conversations().collect();
+    let expected = [direct(&world, 1), direct(&world, 2), group];
+    assert_eq!(listed.len(), expected.len());
+    assert!(
+        expected
+            .iter()
+            .all(|membership| listed.contains(&(membership, 1)))
+    );
+    for other in [3, 5, 6] {
+        let id = *direct(&world, other).conversation_id();
+        assert!(reader.plan(id, 0, 1).is_none());
+    }
+}
