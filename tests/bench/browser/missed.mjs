@@ -35,7 +35,7 @@ async function missedAmong(size, browser, machine) {
     assert.deepEqual([result.shown.newest, result.read.newest], [newest, newest]);
     // The next start must find nothing left to do.
     await peers.settled();
-    await tab.call("started", 1);
+    await tab.call("started");
     assert.equal(await tab.call("unacknowledged"), 0);
     return result;
   }

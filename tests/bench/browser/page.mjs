@@ -3,8 +3,11 @@
 
 import { conversation, conversations, Endpoint } from "client";
 
-/** `address` is the open conversation, and `newest` the text to wait for there. A `bare` page has no views, and acknowledges `messages()`. */
-const { options, address, newest, bare } = JSON.parse(new URLSearchParams(location.search).get("app"));
+/**
+ * `address` is the open conversation, and `newest` the text to wait for there.
+ * A `bare` page has no views, and acknowledges `messages()`. A `late` one shows no early rows.
+ */
+const { options, address, newest, bare, late } = JSON.parse(new URLSearchParams(location.search).get("app"));
 
 const seen = { list: undefined, view: undefined, acknowledged: 0, longestTaskMs: 0 };
 let changed = Promise.withResolvers();
@@ -50,7 +53,7 @@ function subscribe(endpoint) {
 }
 
 const readable = Promise.withResolvers();
-const opened = Endpoint.open({ ...options, ...(!bare && { onReadable: readable.resolve }) });
+const opened = Endpoint.open({ ...options, ...(!bare && !late && { onReadable: readable.resolve }) });
 opened.then(readable.resolve, fail);
 readable.promise.then(bare ? acknowledgeAll : subscribe).catch(fail);
 
@@ -76,12 +79,13 @@ window.app = {
   /** Resolves when the list and the conversation first show, with the text `newest` if there is one. */
   firstShown: () => firstShown,
 
-  /** Resolves when the list has `lines` lines, every topic is read to its end, and nothing waits to be sent. */
-  async started(lines) {
+  /** Resolves when the list and the view have been read from the open endpoint, every topic is read to its end, and nothing waits to be sent. */
+  async started() {
     const endpoint = await opened;
-    if (!bare) await when(() => isLoaded() && seen.list.conversations.length === lines);
+    // Early rows lack the unread marks, so the page reads everything again.
+    if (!bare) await Promise.all([conversations(endpoint).load(), conversation(endpoint, address).load()]);
     await endpoint.settled({ quietMs: 0 });
-    return performance.now();
+    return { ms: performance.now(), ...(!bare && shown()) };
   },
 
   /** Resolves when the conversation has `posts` certified posts, and the view and the list show them as read. */

@@ -27,12 +27,12 @@ async function prepare(browser, machine, tab, { name, bare }) {
     assert.deepEqual({ lines, newest }, { lines: CONVERSATIONS, newest: textOf(peers.posts) });
   }
 
-  await tab.call("started", CONVERSATIONS);
+  await tab.call("started");
   await receive(WARM_UP_POSTS);
   return async (isLast) => {
     const title = isLast && `${POSTS} posts ${bare ? "for the bare endpoint" : "with views"}`;
     const { cpuMs } = await browser.measure(title, () => receive(POSTS, PAUSE_MS));
-    await tab.call("started", CONVERSATIONS);
+    await tab.call("started");
     assert.equal(await tab.call("unacknowledged"), 0);
     return cpuMs / POSTS;
   };

@@ -42,21 +42,24 @@ class Reader {
   }
 
   /** Loads the page in a new tab. The last start shows that a post can leave. No earlier one does, because nobody certifies that post. */
-  async start({ isLast = false, options } = {}) {
+  async start({ isLast = false, ...page } = {}) {
     await using tab = await this.#browser.newTab();
     const title = isLast && `a start with ${this}`;
     const started = await this.#browser.measure(title, async () => {
-      await tab.load({ ...this.#app, options });
-      const endedMs = await tab.call("started", this.#conversations);
-      return { ...(await tab.call("firstShown")), endedMs };
+      await tab.load({ ...this.#app, ...page });
+      const ended = await tab.call("started");
+      const first = await tab.call("firstShown");
+      return { first, ended, ms: first.ms, endedMs: ended.ms };
     });
-    const { lines, rows, posts, newest, unread } = started;
     const each = this.#posts / this.#conversations;
-    assert.deepEqual(
-      { rows, posts, newest, unread },
-      { rows: Math.min(each, FIRST_ROWS), posts: each, newest: POST_TEXT, unread: 0 },
-    );
+    for (const { rows, posts, newest, unread } of [started.first, started.ended])
+      assert.deepEqual(
+        { rows, posts, newest, unread },
+        { rows: Math.min(each, FIRST_ROWS), posts: each, newest: POST_TEXT, unread: 0 },
+      );
+    const { lines } = started.first;
     assert.ok(lines >= Math.min(this.#conversations, FIRST_LINES), `the list has ${lines} lines`);
+    assert.equal(started.ended.lines, this.#conversations);
     if (isLast) await tab.call("send", "a post that leaves");
     return started;
   }
@@ -74,7 +77,7 @@ export async function start(browser) {
     const isLast = turns.length === TURNS - 1;
     const short = [];
     for (const baseline of baselines) short.push(await baseline.start({ isLast }));
-    turns.push({ short, long: await reader.start({ isLast }) });
+    turns.push({ short, late: await reader.start({ late: true }), long: await reader.start({ isLast }) });
   }
   for (const [what, field, unit, goal] of [
     ["until list and conversation show", "ms", "ms", 1.5],
@@ -85,8 +88,8 @@ export async function start(browser) {
       reportTurns(`${what}: ${reader}, over ${baseline}`, pairs, unit, goal);
     }
   }
-  const endedMs = Math.round(median(turns.map(({ long }) => long.endedMs)));
-  reportValue(`until the start has ended and a post can leave: ${reader}`, endedMs, "ms");
+  const ends = turns.map(({ late, long }) => [late.endedMs, long.endedMs]);
+  reportTurns(`until the start has ended and a post can leave: ${reader}, over a start without early rows`, ends, "ms");
   reportValue(`until list and conversation show with \`verifyAll\`: ${reader}`, Math.round(verified.ms), "ms");
 }
 

@@ -1,11 +1,12 @@
 //! Tests what a page can read before the store's check has ended (decision 0086). Member 0 owns the store.
 
 use conclave_conversation::engine::history::{HistoryPage, HistoryStart};
+use conclave_conversation::engine::limits::EARLY_UNDECIDED_MAX;
 use conclave_conversation::engine::{Choice, Corruption, EarlyReader, EarlyStart};
 use conclave_conversation::membership::Membership;
-use conclave_conversation::store::rows::CertifiedRecordRow;
+use conclave_conversation::store::rows::{CertifiedRecordRow, WatchedConversationRow};
 use conclave_conversation::store::{Row, Snapshot, Table};
-use conclave_conversation::values::CatchUpItem;
+use conclave_conversation::values::{CatchUpItem, ConversationId};
 use conclave_crypto::hook::verifications;
 
 use super::users::world_of;
@@ -143,4 +144,27 @@ fn strangers_and_blocked_users_are_left_out() {
         let id = *direct(&world, other).conversation_id();
         assert!(reader.plan(id, 0, 1).is_none());
     }
+}
+
+#[test]
+fn a_flood_of_strangers_conversations_costs_a_bounded_time_and_hides_no_older_one() {
+    let mut world = world_of(&["owner", "dana", "dana"]);
+    assert!(world.post(0, &world.membership(&[0, 1]), "hello"));
+    assert!(world.post(2, &world.membership(&[0, 2]), "from my phone"));
+    let mut rows = world.members[0].store.snapshot();
+    let entries: Vec<WatchedConversationRow> = rows.rows().unwrap();
+    let undecided = entries.iter().find(|row| !row.consent.is_decided()).unwrap();
+    // These entries have no members, so verifying one fails.
+    for number in 0..=u8::MAX {
+        let row = WatchedConversationRow {
+            conversation_id: ConversationId::from_bytes([number; 32]),
+            watch_sequence: undecided.watch_sequence + 1 + u64::from(number),
+            ..undecided.clone()
+        };
+        rows.insert(Table::WatchedConversations, row.key(), row.encode());
+    }
+    let mut start = EarlyStart::begin(world.members[0].local(), &rows).unwrap();
+    let steps = (0..).take_while(|_| start.advance() != Ok(true)).count();
+    assert_eq!(steps, 1 + EARLY_UNDECIDED_MAX);
+    assert_eq!(start.finish().unwrap().conversations().count(), 2);
 }

@@ -65,11 +65,9 @@ export class Catalog {
     return this.#phase === "current" && this.#listing ? this.#listing : this.#reads.run();
   }
 
-  /** Like `get`, but waits for the store's check if an early listing leaves this conversation out. */
-  async about(address: Address): Promise<Listing> {
-    const listing = await this.get();
-    if (!listing.isEarly || listing.posts.has(address)) return listing;
-    await this.#endpoint.early?.checked;
+  /** Like `get`, but waits until the endpoint is open, so the listing is never early. */
+  async whole(): Promise<Listing> {
+    await this.#endpoint.early?.opened;
     return this.get();
   }
 

@@ -61,6 +61,9 @@ export class Lines {
       summaries.push(summary);
       onProgress(summaries);
     }
+    // The lines that come later may be all that there are.
+    if (summaries.length === 0 && this.#areEarly)
+      return this.#services.catalog.whole().then(() => this.read(limit, onProgress));
     // A conversation that was forgotten meanwhile must turn stale first.
     await this.#services.catalog.get();
     // Every start reads the first line anyway. So the posts of a conversation that stays on top cost no write.
@@ -166,7 +169,8 @@ class Line {
   async #read(): Promise<ConversationSummary | undefined> {
     const { endpoint, catalog, people } = this.#services;
     const { address } = this;
-    const { invitations, blocked } = await catalog.get();
+    const { invitations, blocked, isEarly } = await catalog.get();
+    if (isEarly && !(await people.areStoredAsOk(address))) return undefined;
     if (await people.isBlocked(address, blocked)) return undefined;
     // One damaged history must not hide the other conversations. Its own view reports the error.
     const reading = await this.#lastPost

@@ -62,6 +62,17 @@ export class People {
     return Promise.all(membersOf(address, this.#endpoint.address).map((agent) => this.#member(agent)));
   }
 
+  /** Whether the stored lists say that every other device of a conversation counts. Nothing more can be known during the store's check. */
+  async areStoredAsOk(address: Address): Promise<boolean> {
+    const isOk = async (agent: AgentAddress): Promise<boolean> => {
+      const user = await this.#directory.storedUserOf(agent);
+      const devices = user && (await this.#directory.stored(user));
+      return checkDevice(devices?.find((device) => device.agent === agent)) === "ok";
+    };
+    const others = agentsIn(address).filter((agent) => agent !== this.#endpoint.address && looksLikeDevice(agent));
+    return (await Promise.all(others.map(isOk))).every(Boolean);
+  }
+
   /** Whether the other member of two is one of the `blocked` agents, or another device of its user. A larger group is never blocked. */
   async isBlocked(address: Address, blocked: readonly AgentAddress[]): Promise<boolean> {
     if (isGroup(address)) return false;
@@ -108,8 +119,8 @@ export class People {
   async #check(address: Address, post: ShownPost): Promise<DeviceCheck> {
     if (post.author === this.#endpoint.address) return "ok";
     const { user, device } = await this.#member(post.author);
-    // The judge may have to write, which waits for the store's check.
-    if (user === undefined || (device === "ok" && this.#endpoint.early?.phase === "checking")) return device;
+    // The judge may have to write, which waits for the store's check. Until then, `areStoredAsOk` has chosen what is shown.
+    if (user === undefined || this.#endpoint.early?.phase === "checking") return device;
     const key = keyOf(post.author, post.hash, "position" in post && post.position);
     // Until the Registry has answered, the stored list decides.
     return (await this.#cache.get(key, () => this.#judge.check(address, post)))?.device ?? device;

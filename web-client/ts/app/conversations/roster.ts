@@ -72,6 +72,7 @@ export class Roster {
   async checkMembership(): Promise<readonly Member[]> {
     const { endpoint, people } = this.#services;
     const written = this.#written;
+    await endpoint.early?.opened;
     let members = await people.membersOf(written);
     // A conversation that has begun needs no card (the Registry's signed record of a device), so it works offline.
     if (members.some(isUnknown) && (omitsDevice(written, endpoint) || (await lengthOf(endpoint, written)) === 0))
@@ -83,6 +84,8 @@ export class Roster {
   /** @throws the errors of `checkMembership` and of `endingOf`. */
   async checkPosting(): Promise<void> {
     const { endpoint } = this.#services;
+    // The Registry's answer cannot be stored before that.
+    await endpoint.early?.opened;
     await this.refresh();
     const ending = await findEnding(endpoint, this.#written, await this.checkMembership());
     if (ending !== undefined) throw ending;

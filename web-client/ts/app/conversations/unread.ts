@@ -100,8 +100,8 @@ export class Unread {
   /** Marks posts as read that may not be certified yet. */
   async see(address: Address, hashes: readonly string[]): Promise<void> {
     if (hashes.length === 0) return;
-    const isEarly = !this.#hasFailed;
-    if (isEarly) {
+    const isOptimistic = !this.#hasFailed;
+    if (isOptimistic) {
       this.#seeing.add(hashes);
       this.#changes.report(only(address));
     }
@@ -111,7 +111,7 @@ export class Unread {
       this.#hasFailed = false;
     } catch (thrown) {
       this.#hasFailed = true;
-      if (isEarly) this.#changes.report(only(address));
+      if (isOptimistic) this.#changes.report(only(address));
       throw thrown;
     } finally {
       this.#seeing.delete(hashes);

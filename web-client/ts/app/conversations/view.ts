@@ -102,7 +102,7 @@ export class View implements ConversationView {
     const read = new Set((Array.isArray(shown) ? shown : this.#shown).map(({ hash }: Row) => hash));
     if (this.#reading === undefined || read.size === 0) return;
     if (this.#reading.isEarly) {
-      await this.#services.endpoint.early?.checked;
+      await this.#services.endpoint.early?.opened;
       await this.#live.load();
     }
     const { see, acknowledge } = marksFor(read, this.#reading);
@@ -166,6 +166,7 @@ export class View implements ConversationView {
   /** The move that shows the row with this key. */
   async #moveTo(key: string): Promise<Move> {
     const { endpoint } = this.#services;
+    await endpoint.early?.opened;
     const { pending, preview } = uncertifiedIn(endpoint.state, this.address);
     if ([...pending, ...preview].some((post) => keyOf(post) === key)) return "newest";
     const named = parseKey(key);
@@ -201,7 +202,9 @@ export class View implements ConversationView {
     const { address } = this;
     const move = this.#move;
     this.#move = "stay";
-    const { invitations, blocked, isEarly } = await catalog.about(address);
+    const listing = await catalog.get();
+    const mustWait = listing.isEarly && !(listing.posts.has(address) && (await people.areStoredAsOk(address)));
+    const { invitations, blocked, isEarly } = mustWait ? await catalog.whole() : listing;
     // No row waits for this. Its answer causes another read, if it changes anything.
     if (!isEarly) void this.#roster.refresh();
     const reading = await this.#timeline.read(move);

@@ -100,7 +100,10 @@ export function withError<T extends LoadState>(snapshot: T, thrown: unknown, whe
   return { ...snapshot, ...whenFailed, isLoading: false, error: isSame ? snapshot.error : error };
 }
 
-/** Implements {@link Live}. If a read or the endpoint fails, the snapshot keeps its data and gets the `error`. `load` then rejects. */
+/**
+ * Implements {@link Live}. If a read or the endpoint fails, the snapshot gets the `error`, and `load` rejects. It keeps its data, unless that
+ * was read early from an endpoint that has not opened.
+ */
 export class LiveValue<T extends LoadState> implements Live<T> {
   #value: T;
   readonly #endpoint: ExtendedEndpoint;
@@ -196,11 +199,12 @@ export class LiveValue<T extends LoadState> implements Live<T> {
   }
 
   #fail(thrown: unknown): void {
+    const isRefused = this.#endpoint.early?.phase === "refused";
     // The app has closed the endpoint, which is no failure of a value that was read.
-    if (this.#failure === undefined && hasCode(thrown, "closed") && !this.#value.isLoading) return;
+    if (this.#failure === undefined && hasCode(thrown, "closed") && !this.#value.isLoading && !isRefused) return;
     const before = this.#value.error;
     const { initial, empty = initial, whenFailed } = this.#source;
-    const kept = this.#endpoint.early?.phase === "refused" ? { ...empty, error: before } : this.#value;
+    const kept = isRefused ? { ...empty, error: before } : this.#value;
     const { error } = this.set(withError(kept, this.#failure ?? thrown, whenFailed));
     // A page may show no error. The others are the app's doing, or are in the log already.
     if (error !== before && error !== this.#failure && hasCode(error, "internal", "corrupt", "persistence-failed"))

@@ -111,8 +111,10 @@ export class Session {
   async #use(signal: AbortSignal): Promise<unknown> {
     this.#opened = undefined;
     const endpoint = await this.#opener.open(signal, (early) => {
+      if (signal.aborted) return;
+      this.#opened = early;
       // A retry keeps its error on the page, because it may fail again.
-      if (!signal.aborted && this.#state.status === "opening") this.#set({ status: "opening", early });
+      if (this.#state.status === "opening") this.#set({ status: "opening", early });
     });
     if (!signal.aborted) this.#opened = endpoint;
     this.#failures = 0;

@@ -3,6 +3,7 @@ import type { Endpoint } from "../../endpoint/index.js";
 import { looksLikeDevice } from "../../rules/addresses.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { AgentAddress } from "../../rules/types.js";
+import { abortable } from "../../rules/util/abort.js";
 import { partsOf } from "../parts.js";
 import { type CancelOptions, checkAgent, checkCancel, checkUser } from "../users/devices.js";
 
@@ -32,6 +33,7 @@ export async function retireDevice(
   checkUser(user);
   if (!looksLikeDevice(agent)) throw new ConclaveError("not-found", `${agent} is no device`);
   const { directory, signOut } = partsOf(endpoint);
+  await abortable(Promise.resolve(endpoint.early?.opened), options.signal);
   // The deployment serves no call of a retired device, so it could not send its posts or end its pushes afterwards.
   const { push, connection } = endpoint.state;
   const retire = () => directory.retire(user, agent, options.signal);

@@ -130,7 +130,7 @@ export interface EndpointOptions extends InvitationOptions {
    * Called with the endpoint while its store is still being checked, so that a page can show `conversations` and a
    * `conversation` at once. They have only certified posts until the check ends, and no unread marks or invitations.
    *
-   * Nothing is signed or stored before then: such calls wait. If `Endpoint.open` rejects, the rows give way to its error. Otherwise it
+   * Calls that would sign or change anything wait until the endpoint is open. If `Endpoint.open` rejects, the rows give way to its error. Otherwise it
    * resolves with the same endpoint.
    *
    * It is not called if there is no post to show, if another tab has the store open, or with `verifyAll` or `readOnly`.

@@ -1,15 +1,18 @@
 /**
  * With `onReadable`, an app gets its endpoint while the store is still being checked (decision 0086). This is that endpoint's client. It
- * answers a few reads from the owner's offer, and every other call waits in the tab until the engine runs.
+ * answers a few reads from the owner's offer. It holds every other call, and every event, until the opening has ended.
  */
 import { ConclaveError } from "../../rules/errors.js";
 import type { Level } from "../../rules/log/logger.js";
 import type { Address } from "../../rules/types.js";
 import { Deferred } from "../../rules/util/deferred.js";
+import { settlementOf } from "../../rules/util/settlement.js";
 import { History, type HistoryOptions, type HistoryPage, Snapshots } from "../history/history.js";
 import type { EarlyCall, EarlyOffer } from "../owner/early_reads.js";
 import type { ArgumentsOf, Operation, ResultOf } from "../owner/local_endpoint.js";
 import type { Watcher } from "../owner/messages.js";
+import { Ended } from "../tabs/call_errors.js";
+import { CallQueue } from "../tabs/call_queue.js";
 import type { EarlyStore, EndpointClient } from "../tabs/endpoint_client.js";
 
 /** The engine would give the same answers to these. */
@@ -18,31 +21,32 @@ const SAME_ANSWERS: readonly Operation[] = ["arrivals", "listValues", "readValue
 export class EarlyClient implements EndpointClient, EarlyStore {
   readonly early: EarlyStore = this;
   readonly posts: EarlyStore["posts"];
-  readonly #checked = new Deferred<undefined>();
-  readonly checked = this.#checked.promise;
+  readonly #opened = new Deferred();
+  readonly opened = this.#opened.promise;
   readonly log: EndpointClient["log"];
   readonly closed: EndpointClient["closed"];
   readonly subscribe: EndpointClient["subscribe"];
   readonly close: EndpointClient["close"];
   readonly #client: EndpointClient;
   readonly #offer: EarlyOffer;
+  /** Resolves when no early read can be expected any more. */
+  readonly #ended = settlementOf(this.opened).then(() => undefined);
+  readonly #heldCalls = new CallQueue();
+  /** Each passes some events to their watcher. They come only between the engine's start and the end of the opening. */
+  readonly #heldEvents: (() => void)[] = [];
   #phase: EarlyStore["phase"] = "checking";
 
-  /** `opening` settles as `Endpoint.open` does. If it rejects, it has closed `client`. */
-  constructor(client: EndpointClient, offer: EarlyOffer, opening: Promise<unknown>) {
+  /** The caller must call `pass` or `refuse` when the opening ends. */
+  constructor(client: EndpointClient, offer: EarlyOffer) {
     this.#client = client;
     this.#offer = offer;
     this.posts = new Map(offer.posts);
     this.log = client.log;
     this.subscribe = (takesOver) => client.subscribe(takesOver);
     this.close = () => client.close();
-    this.closed = opening.then(
+    this.closed = this.opened.then(
       () => client.closed,
-      (thrown: unknown) => {
-        this.#endCheck("refused");
-        // The app has cancelled the opening, or has closed the endpoint.
-        return thrown instanceof ConclaveError && thrown.code !== "closed" ? thrown : client.closed;
-      },
+      (error: ConclaveError) => (error.code === "closed" ? undefined : error),
     );
   }
 
@@ -50,10 +54,27 @@ export class EarlyClient implements EndpointClient, EarlyStore {
     return this.#phase;
   }
 
+  /** The endpoint is open. In this step, the watchers learn its state and that they must read everything again. */
+  pass(): void {
+    this.#phase = "open";
+    this.#heldCalls.connect({ call: (...call) => this.#client.call(...(call as Parameters<EndpointClient["call"]>)) });
+    for (const passOn of this.#heldEvents.splice(0)) passOn();
+    this.#opened.resolve();
+  }
+
+  /** `Endpoint.open` rejects with `thrown`, and has closed the client. Anything but our error is the reason of the app's signal. */
+  refuse(thrown: unknown): void {
+    const ended = new Ended(thrown instanceof ConclaveError ? thrown : undefined);
+    this.#phase = "refused";
+    this.#heldCalls.end(ended);
+    this.#opened.reject(ended.failure ?? ended.errorFor("open", false));
+  }
+
   call<O extends Operation>(operation: O, args: ArgumentsOf<O>, signal?: AbortSignal): Promise<ResultOf<O>> {
-    const askEngine = () => this.#client.call(operation, args, signal);
-    if (this.#phase !== "checking" || !SAME_ANSWERS.includes(operation)) return askEngine();
-    return this.#read(operation, args).then((answer) => (answer as ResultOf<O> | undefined) ?? askEngine());
+    if (this.#phase === "open") return this.#client.call(operation, args, signal);
+    const hold = () => this.#heldCalls.call(operation, args, signal);
+    const isEarly = this.#phase === "checking" && SAME_ANSWERS.includes(operation);
+    return (isEarly ? this.#read(operation, args).then((answer) => answer ?? hold()) : hold()) as Promise<ResultOf<O>>;
   }
 
   async history(address: Address, options: HistoryOptions): Promise<HistoryPage | undefined> {
@@ -66,18 +87,12 @@ export class EarlyClient implements EndpointClient, EarlyStore {
 
   watch(watcher: Watcher, logLevels?: readonly Level[]): () => void {
     return this.#client.watch((events) => {
-      // In this step the watcher learns the engine's state, and that it must read everything again.
-      if (events[0]?.kind === "begin" && this.#phase === "checking") this.#endCheck("passed");
-      watcher(events);
+      if (this.#phase === "checking") this.#heldEvents.push(() => watcher(events));
+      else watcher(events);
     }, logLevels);
   }
 
   #read(operation: Operation, args: unknown): Promise<unknown> {
-    return Promise.race([this.#offer.read([operation, args] as EarlyCall), this.checked]);
-  }
-
-  #endCheck(phase: "passed" | "refused"): void {
-    this.#phase = phase;
-    this.#checked.resolve(undefined);
+    return Promise.race([this.#offer.read([operation, args] as EarlyCall), this.#ended]);
   }
 }

@@ -12,7 +12,7 @@ import type { Host } from "../host/host.js";
 import { isPlatform, selectHost } from "../host/select.js";
 import type { EarlyOffer, OpeningListener } from "../owner/early_reads.js";
 import type { EndpointSettings } from "../owner/local_endpoint.js";
-import { tabOptions } from "../tabs/tab_options.js";
+import { settingsFor, tabOptions } from "../tabs/tab_options.js";
 import { parseExpectedKey } from "../../rules/evidence/fingerprint.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import { TabClient } from "../tabs/tab_client.js";
@@ -133,7 +133,7 @@ async function join(options: OpenOptions, create: Create): Promise<Endpoint> {
   onOpening({ phase: "waiting-for-store" });
   const client = TabClient.join({
     ...tabOptions(host, settings, connection, onOpening),
-    startWorker: startWorker?.(settings, log),
+    startWorker: startWorker && ((signal, isTakeover) => startWorker(settingsFor(settings, isTakeover), log, signal)),
     waitsForRoom: host === browser,
   });
   const opened = client.opened(signal);
@@ -143,7 +143,10 @@ async function join(options: OpenOptions, create: Create): Promise<Endpoint> {
   const finish = async (early?: Endpoint): Promise<Endpoint> => {
     await opened;
     try {
-      const endpoint = early ?? endpointOf(name ?? (await client.call("name", [], signal)), client);
+      const registered = name ?? (await client.call("name", [], signal));
+      const endpoint = early ?? endpointOf(registered, client);
+      // A restart during the check registers a new device if the site's data was cleared meanwhile.
+      if (endpoint.name !== registered) throw new ConclaveError("closed", "the store was deleted", { retryable: true });
       // The store's owner may use another address and credential, so each tab checks its own. Registering has done that.
       const key = phases.has("registering")
         ? undefined
@@ -163,12 +166,16 @@ async function join(options: OpenOptions, create: Create): Promise<Endpoint> {
 
   const offer = await Promise.race([offered.promise, opened]);
   if (!offer) return finish();
-  const outcome = new Deferred<Endpoint>();
-  const early = endpointOf(offer.name, new EarlyClient(client, offer, outcome.promise));
-  finish(early).then(outcome.resolve, outcome.reject);
+  const earlyClient = new EarlyClient(client, offer);
+  const early = endpointOf(offer.name, earlyClient);
   // On its own, so that an error of the app is reported and does not end the opening.
-  queueMicrotask(() => onReadable?.(early));
-  return outcome.promise;
+  queueMicrotask(() => signal?.aborted || onReadable?.(early));
+  await finish(early).catch((thrown: unknown) => {
+    earlyClient.refuse(thrown);
+    throw thrown;
+  });
+  earlyClient.pass();
+  return early;
 }
 
 /** Returns the connection of the `backend` option, or creates a new connection. */

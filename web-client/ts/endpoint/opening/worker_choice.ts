@@ -7,15 +7,14 @@ import { compileCore } from "../module/core.js";
 import { ConclaveError, hasCode, invalidOptions } from "../../rules/errors.js";
 import type { OpeningListener } from "../owner/early_reads.js";
 import type { EndpointSettings } from "../owner/local_endpoint.js";
-import type { TabOptions } from "../tabs/tab_client.js";
-import { runInWorker, watchEarly, type WorkerChoice } from "../tabs/worker_host.js";
+import { runInWorker, type RunningWorker, watchEarly, type WorkerChoice } from "../tabs/worker_host.js";
 import { parseHttpOptions } from "../transport/http_options.js";
 import type { OpenOptions } from "../deployment/open_options.js";
 import { isUrl } from "../../rules/util/kinds.js";
 
-type WorkerStarter = (settings: EndpointSettings, log: Log) => TabOptions["startWorker"];
+type WorkerStarter = (settings: EndpointSettings, log: Log, signal: AbortSignal) => Promise<RunningWorker | undefined>;
 
-/** Returns a factory for `startWorker`, or `undefined` if the endpoint should run in this context. */
+/** Returns the function that starts a worker, or `undefined` if the endpoint should run in this context. */
 export function workerStarter(options: OpenOptions, onOpening: OpeningListener): WorkerStarter | undefined {
   const { worker, credential, wasm } = options;
   if (worker === undefined) return defaultStarter(options, onOpening);
@@ -36,7 +35,7 @@ export function workerStarter(options: OpenOptions, onOpening: OpeningListener):
       : startDedicated;
   const http = parseHttpOptions(options);
   watchEarly(choice);
-  return (settings, log) => (signal) => {
+  return (settings, log, signal) => {
     const runIn = (chosen: WorkerChoice) =>
       runInWorker(chosen, async () => ({ ...settings, wasm: address }), credential, http, onOpening, log, signal);
     return runIn(choice).catch((thrown: unknown) => {
@@ -58,7 +57,7 @@ function defaultStarter(options: OpenOptions, onOpening: OpeningListener): Worke
   const http = parseHttpOptions(options);
   // Start the download now. A failure is reported when the module is needed.
   void settlementOf(compileCore(options.wasm));
-  return (settings, log) => async (signal) => {
+  return async (settings, log, signal) => {
     try {
       const withModule = async () => ({ ...settings, wasm: await compileCore(options.wasm) });
       return await runInWorker(startDedicated, withModule, options.credential, http, onOpening, log, signal);

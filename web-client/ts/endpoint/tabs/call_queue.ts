@@ -10,6 +10,8 @@ import { IN_FLIGHT_MAX } from "./protocol.js";
 import { type Ended, tooManyCalls } from "./call_errors.js";
 import { DISCONNECTED, type RpcClient } from "./rpc_client.js";
 
+type Owner = Pick<RpcClient, "call">;
+
 interface Queued {
   readonly operation: string;
   readonly args: readonly unknown[];
@@ -26,7 +28,7 @@ const outlasts = ({ isPause }: Ended, operation: string, [, waits]: readonly unk
 
 export class CallQueue {
   readonly #unanswered = new Set<Queued>();
-  #rpc: RpcClient | undefined;
+  #rpc: Owner | undefined;
   #ended: Ended | undefined;
 
   /** Sends a call to the owner, and again to each next owner until one answers. */
@@ -43,7 +45,7 @@ export class CallQueue {
   }
 
   /** Sends every unanswered call to a new owner. */
-  connect(rpc: RpcClient): void {
+  connect(rpc: Owner): void {
     this.#rpc = rpc;
     if (this.#ended?.isPause) this.#ended = undefined;
     for (const queued of [...this.#unanswered]) this.#send(queued);

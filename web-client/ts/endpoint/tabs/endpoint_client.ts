@@ -37,9 +37,9 @@ export interface EndpointClient {
 /** What a page can show before the store's check has ended (decision 0086). */
 export interface EarlyStore {
   /** It is `refused` if `Endpoint.open` has rejected. Nothing that was read before may be shown then. */
-  readonly phase: "checking" | "passed" | "refused";
-  /** Resolves when the phase is no longer `checking`. */
-  readonly checked: Promise<void>;
+  readonly phase: "checking" | "open" | "refused";
+  /** Resolves when the endpoint is open and its `state` is complete. Rejects with the error that has ended the opening. */
+  readonly opened: Promise<void>;
   /** The conversations that `history` can read, with their numbers of posts. Those of strangers and blocked agents are missing. */
   readonly posts: ReadonlyMap<Address, number>;
   /** Like `Endpoint.history`, without continuations. Resolves with `undefined` if only the engine can answer. */

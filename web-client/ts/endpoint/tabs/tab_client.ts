@@ -46,7 +46,7 @@ export interface TabOptions extends Sharing {
   /** Runs the endpoint in this context. Called with the store's lock held. `isTakeover` says that the tab has had an owner before. */
   readonly run: (signal: AbortSignal, isTakeover: boolean) => Promise<LocalEndpoint>;
   /** Starts a worker that queues for the lock in place of this context. Gives `undefined` if no worker can run. */
-  readonly startWorker?: ((signal: AbortSignal) => Promise<RunningWorker | undefined>) | undefined;
+  readonly startWorker?: ((signal: AbortSignal, isTakeover: boolean) => Promise<RunningWorker | undefined>) | undefined;
 }
 
 export class TabClient implements EndpointClient {
@@ -132,7 +132,7 @@ export class TabClient implements EndpointClient {
     const fail = (failure: unknown): void => {
       if (!signal.aborted) this.#fail(failure as ConclaveError);
     };
-    const worker = Promise.resolve(this.#options.startWorker?.(signal));
+    const worker = Promise.resolve(this.#options.startWorker?.(signal, this.#link.wasEverConnected));
     return Promise.all([this.#attach(worker, signal).catch(fail), this.#queueForLock(worker, signal).catch(fail)]);
   }
 

@@ -8,6 +8,10 @@ import { type EndpointSettings, openLocalEndpoint } from "../owner/local_endpoin
 import type { Connection } from "../transport/connection.js";
 import type { TabOptions } from "./tab_client.js";
 
+/** Only the tab's first opening has a page that waits for early reads. */
+export const settingsFor = (settings: EndpointSettings, isTakeover: boolean): EndpointSettings =>
+  isTakeover ? { ...settings, readsEarly: false } : settings;
+
 /** The options of a tab that runs the endpoint itself, and not in a worker. */
 export function tabOptions(
   host: Host,
@@ -17,7 +21,7 @@ export function tabOptions(
 ): TabOptions {
   const { name, principalId, fingerprint, store, isShared } = settings;
   const run: TabOptions["run"] = (signal, isTakeover) =>
-    openLocalEndpoint(host, isTakeover ? { ...settings, readsEarly: false } : settings, connection, onOpening, signal);
+    openLocalEndpoint(host, settingsFor(settings, isTakeover), connection, onOpening, signal);
   return {
     host,
     store,

@@ -218,3 +218,7 @@ pub const CACHED_NOTICE_BYTES_MAX: u64 = NOTICE_BYTES_PER_PARTY_MAX * PARTIES_TO
 
 /// Maximum bytes of an outer message: a complete signed message with a body of 262,144 bytes.
 pub const OUTER_MESSAGE_BYTES_MAX: usize = 471_676;
+
+/// How many conversations that the owner has not decided on may be read before the store's check ends, the oldest first.
+/// Each delays the first row, and strangers choose how many there are.
+pub const EARLY_UNDECIDED_MAX: usize = 128;

@@ -1,7 +1,7 @@
 //! Reads posts from a store whose check has not ended, so that a page can show them at once (decision 0086). Start at
 //! `EarlyReader`.
 //!
-//! It verifies all that it returns, and can neither sign nor store. Its cost does not depend on the length of any history.
+//! It verifies all that it returns, and can neither sign nor store. Its cost does not depend on the number of posts.
 
 use std::ops::Range;
 
@@ -10,6 +10,7 @@ use litemap::LiteMap;
 use crate::certificates::EvidenceMemory;
 use crate::engine::contacts::welcome_entries;
 use crate::engine::history::{HistoryCursor, HistoryPage, HistorySnapshot, items_of_a_page};
+use crate::engine::io::limits::EARLY_UNDECIDED_MAX;
 use crate::engine::io::{Corruption, Local};
 use crate::engine::protocol::stored::{Trust, load_certified, load_membership, require};
 use crate::engine::topics::{Topics, Watched};
@@ -34,10 +35,16 @@ impl<'a> EarlyStart<'a> {
     /// # Errors
     /// If an entry's row is malformed.
     pub fn begin(local: Local, rows: &'a Snapshot) -> Result<Self, Corruption> {
+        let entries = rows.rows::<WatchedConversationRow>()?.into_iter();
+        let (mut chosen, mut undecided): (Vec<_>, Vec<_>) = entries.partition(|row| row.consent.is_decided());
+        // An invitation that is not stored has no post.
+        undecided.retain(|row| row.canonical_membership.is_none());
+        conclave_crypto::sort::by_key(&mut undecided, |row| row.watch_sequence);
+        chosen.extend(undecided.into_iter().take(EARLY_UNDECIDED_MAX));
         Ok(EarlyStart {
             rows,
             local,
-            unloaded: rows.rows()?.into_iter(),
+            unloaded: chosen.into_iter(),
             entries: LiteMap::new(),
         })
     }
@@ -47,10 +54,7 @@ impl<'a> EarlyStart<'a> {
     /// # Errors
     /// If they do not verify.
     pub fn advance(&mut self) -> Result<bool, Corruption> {
-        // An invitation that is not stored has no post, and says nothing about a contact.
-        let matters =
-            |row: &WatchedConversationRow| row.canonical_membership.is_none() || row.consent.is_decided();
-        let Some(mut row) = self.unloaded.find(matters) else {
+        let Some(mut row) = self.unloaded.next() else {
             return Ok(true);
         };
         let id = row.conversation_id;
