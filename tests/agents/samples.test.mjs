@@ -359,6 +359,7 @@ const SCRIPTS = {
       await stage.run(code, scope);
       await stage.prints(/The contract.*certified/);
     },
+    onReadable: (code) => stage.run(code).then(() => stage.prints(/\[\]/)),
   },
   "docs/testing.md": { startApp: ["release/own_worker", "the guide's test passes"] },
   "docs/vite.md": { "import.meta.env": ["release/vite_guide", "two tabs certify a post"] },

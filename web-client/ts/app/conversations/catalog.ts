@@ -62,7 +62,9 @@ export class Catalog {
   /** The cached listing, after the refreshes that have been asked for. */
   async get(): Promise<Listing> {
     await this.#reads.idle();
-    return this.#phase === "current" && this.#listing ? this.#listing : this.#reads.run();
+    const listing = this.#phase === "current" ? this.#listing : undefined;
+    const isOver = listing?.isEarly && this.#endpoint.early?.phase !== "checking";
+    return listing && !isOver ? listing : this.#reads.run();
   }
 
   /** Like `get`, but waits until the endpoint is open, so the listing is never early. */

@@ -176,7 +176,11 @@ class Line {
     const reading = await this.#lastPost
       .read("newest")
       .then((short) => (decidesLast(short) ? short : this.#lastPosts.read("newest")))
-      .catch(endpoint.log.onFailure("reading a conversation", { conversation: address }));
+      .catch((thrown: unknown) => {
+        // A refused store is the whole list's failure.
+        if (endpoint.early?.phase === "refused") throw thrown;
+        return endpoint.log.onFailure("reading a conversation", { conversation: address })(thrown);
+      });
     // Estimate: it only chooses what is shown.
     const last = reading && lastOf(reading.rows, endpoint.now());
     // A post of a preview has no time of arrival yet.
