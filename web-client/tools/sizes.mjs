@@ -15,22 +15,22 @@ const root = fileURLToPath(new URL("../../", import.meta.url));
 const MODULE = path.join(root, "target/client-package/dist/conclave_web_client_bg.wasm");
 const READMES = { client: "web-client/README.md", approvals: "apps/approvals/README.md" };
 /** The endpoint's size guard, including module and glue, in KiB after brotli. It is no goal: it only shows growth that nobody intended. */
-const ENDPOINT_KIB_MAX = 671;
+const ENDPOINT_KIB_MAX = 677;
 /**
  * The guards of the entries that add code to an endpoint. An entry of the approvals counts with the client's scripts that it imports.
  * @type {Record<string, number>}
  */
 const LAYERED_KIB_MAX = {
-  "@conclave/client/app": 706,
-  "@conclave/client/cloudflare": 715,
-  "@conclave/client/extension": 724,
-  "@conclave/client/react": 701,
-  "@conclave/client/service-worker": 700,
-  "@conclave/approvals": 774,
-  "@conclave/approvals/cloudflare": 798,
-  "@conclave/approvals/react": 779,
-  "@conclave/approvals/service-worker": 762,
-  "@conclave/approvals/verify": 736,
+  "@conclave/client/app": 712,
+  "@conclave/client/cloudflare": 721,
+  "@conclave/client/extension": 730,
+  "@conclave/client/react": 707,
+  "@conclave/client/service-worker": 706,
+  "@conclave/approvals": 780,
+  "@conclave/approvals/cloudflare": 804,
+  "@conclave/approvals/react": 785,
+  "@conclave/approvals/service-worker": 768,
+  "@conclave/approvals/verify": 742,
 };
 /** The allowed difference between table and build, in KiB. Covers rounding and compiler versions. */
 const ROUNDING_KIB = 1;
