@@ -28,7 +28,7 @@ async function openEarly({ address, hold, inWorker }) {
     onReadable: readable.resolve,
   });
   const outcome = opening.then(
-    (opened) => (opened === endpoint ? "the same endpoint" : "another endpoint"),
+    async (opened) => (opened === (await readable.promise) ? "the same endpoint" : "another endpoint"),
     (error) => error.code,
   );
   const endpoint = await readable.promise;

@@ -16,11 +16,12 @@ import { latestKey, seenKey } from "../rules/view_keys.js";
 import { exportConversation, type ExportedHistory, type ExportOptions } from "./history/ending.js";
 import { History, type HistoryOptions, Snapshots } from "./history/history.js";
 import { type PostProof, type ProofOptions, readProof } from "./history/proof.js";
+import { EarlyClient, type EarlyStore } from "./opening/early_client.js";
 import { invitationOf } from "./opening/invitations.js";
 import { checkOptions } from "./options.js";
 import type { AgentPage } from "./owner/directory.js";
 import type { EndpointSettings } from "./owner/local_endpoint.js";
-import type { EarlyStore, EndpointClient } from "./tabs/endpoint_client.js";
+import type { EndpointClient } from "./tabs/endpoint_client.js";
 import { type Values, valuesOf } from "./values.js";
 
 /** The members of {@link Endpoint} for the agent's identity, its histories and its contacts. */
@@ -53,7 +54,7 @@ export abstract class EndpointBase {
     this.user = user;
     this.values = valuesOf(client);
     this.exemptValues = valuesOf(client, true);
-    this.early = client.early;
+    this.early = client instanceof EarlyClient ? client : undefined;
     this.#client = client;
   }
 

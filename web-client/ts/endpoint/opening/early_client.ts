@@ -13,13 +13,24 @@ import type { ArgumentsOf, Operation, ResultOf } from "../owner/local_endpoint.j
 import type { Watcher } from "../owner/messages.js";
 import { Ended } from "../tabs/call_errors.js";
 import { CallQueue } from "../tabs/call_queue.js";
-import type { EarlyStore, EndpointClient } from "../tabs/endpoint_client.js";
+import type { EndpointClient } from "../tabs/endpoint_client.js";
 
 /** The engine would give the same answers to these. */
 const SAME_ANSWERS: readonly Operation[] = ["arrivals", "listValues", "readValue"];
 
+/** What views can use of an endpoint that the app has got through `onReadable`. */
+export interface EarlyStore {
+  /** It is `refused` if `Endpoint.open` has rejected. Nothing that was read before may be shown then. */
+  readonly phase: "checking" | "open" | "refused";
+  /** Resolves when the endpoint is open and its `state` is complete. Rejects with the error that has ended the opening. */
+  readonly opened: Promise<void>;
+  /** The conversations that `history` can read, with their numbers of posts. Those of strangers and blocked agents are missing. */
+  readonly posts: ReadonlyMap<Address, number>;
+  /** Like `Endpoint.history`, without continuations. Resolves with `undefined` if only the engine can answer. */
+  history(address: Address, options: HistoryOptions): Promise<HistoryPage | undefined>;
+}
+
 export class EarlyClient implements EndpointClient, EarlyStore {
-  readonly early: EarlyStore = this;
   readonly posts: EarlyStore["posts"];
   readonly #opened = new Deferred();
   readonly opened = this.#opened.promise;

@@ -6,16 +6,12 @@ import type { Log } from "../../rules/log/log.js";
 import type { Level } from "../../rules/log/logger.js";
 import type { RawDelivery, Watcher } from "../owner/messages.js";
 import type { ConclaveError } from "../../rules/errors.js";
-import type { Address } from "../../rules/types.js";
-import type { HistoryOptions, HistoryPage } from "../history/history.js";
 import type { ArgumentsOf, Operation, ResultOf } from "../owner/local_endpoint.js";
 
 /** This tab's access to an open endpoint. It rejects with typed errors. */
 export interface EndpointClient {
   /** Present if the endpoint was opened with `readOnly`. */
   readonly isReadOnly?: true;
-  /** Present if the app has got the endpoint through `onReadable`. */
-  readonly early?: EarlyStore;
   /** The log of this tab. */
   readonly log: Log;
   /** Resolves when the endpoint has ended, with the failure that ended it if there was one. */
@@ -32,18 +28,6 @@ export interface EndpointClient {
   subscribe(takesOver: boolean): Subscription;
   /** Resolves when this tab has released the store. */
   close(): Promise<void>;
-}
-
-/** What a page can show before the store's check has ended (decision 0086). */
-export interface EarlyStore {
-  /** It is `refused` if `Endpoint.open` has rejected. Nothing that was read before may be shown then. */
-  readonly phase: "checking" | "open" | "refused";
-  /** Resolves when the endpoint is open and its `state` is complete. Rejects with the error that has ended the opening. */
-  readonly opened: Promise<void>;
-  /** The conversations that `history` can read, with their numbers of posts. Those of strangers and blocked agents are missing. */
-  readonly posts: ReadonlyMap<Address, number>;
-  /** Like `Endpoint.history`, without continuations. Resolves with `undefined` if only the engine can answer. */
-  history(address: Address, options: HistoryOptions): Promise<HistoryPage | undefined>;
 }
 
 /** The subscription to *deliveries*: received messages, which come again until the app acknowledges them. */
