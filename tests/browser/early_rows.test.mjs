@@ -32,7 +32,8 @@ async function openEarly({ address, hold, inWorker }) {
     (error) => error.code,
   );
   const endpoint = await readable.promise;
-  const [list, view] = [conversations(endpoint), conversation(endpoint, address)];
+  const list = conversations(endpoint);
+  const view = conversation(endpoint, address);
   const when = (live, holds) => new Promise((resolve) => live.subscribe((value) => holds(value) && resolve(value)));
   const shown = () => ({
     lines: list.get().conversations.length,
