@@ -78,7 +78,7 @@ export class EarlyClient implements EndpointClient, EarlyStore {
     const ended = new Ended(thrown instanceof ConclaveError ? thrown : undefined);
     this.#phase = "refused";
     this.#heldCalls.end(ended);
-    this.#opened.reject(ended.failure ?? ended.errorFor("open", false));
+    this.#opened.reject(ended.errorForOpening());
   }
 
   call<O extends Operation>(operation: O, args: ArgumentsOf<O>, signal?: AbortSignal): Promise<ResultOf<O>> {

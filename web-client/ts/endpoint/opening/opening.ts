@@ -14,6 +14,7 @@ import type { EarlyOffer, OpeningListener } from "../owner/early_reads.js";
 import type { EndpointSettings } from "../owner/local_endpoint.js";
 import { settingsFor, tabOptions } from "../tabs/tab_options.js";
 import { parseExpectedKey } from "../../rules/evidence/fingerprint.js";
+import { storeDeleted } from "../tabs/call_errors.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import { TabClient } from "../tabs/tab_client.js";
 import { cleartextProblem } from "../transport/cleartext.js";
@@ -146,7 +147,7 @@ async function join(options: OpenOptions, create: Create): Promise<Endpoint> {
       const registered = name ?? (await client.call("name", [], signal));
       const endpoint = early ?? endpointOf(registered, client);
       // A restart during the check registers a new device if the site's data was cleared meanwhile.
-      if (endpoint.name !== registered) throw new ConclaveError("closed", "the store was deleted", { retryable: true });
+      if (endpoint.name !== registered) throw storeDeleted();
       // The store's owner may use another address and credential, so each tab checks its own. Registering has done that.
       const key = phases.has("registering")
         ? undefined

@@ -25,6 +25,11 @@ export function alreadyListening(): ConclaveError {
   );
 }
 
+/** The error for a tab whose store is gone, for example because the browser has cleared the site's data. */
+export function storeDeleted(): ConclaveError {
+  return new ConclaveError("closed", "the store was deleted", { retryable: true });
+}
+
 /** The endpoint has ended for this tab, or has paused. */
 export class Ended {
   /** The failure that ended it; `undefined` after `close`. */
@@ -35,6 +40,11 @@ export class Ended {
   constructor(failure: ConclaveError | undefined, isPause = false) {
     this.failure = failure;
     this.isPause = isPause;
+  }
+
+  /** The error for an opening that has not finished. */
+  errorForOpening(): unknown {
+    return this.failure ?? this.errorFor("open", false);
   }
 
   /** The error for a call. `wasSent` means that an owner received the call and did not answer. */

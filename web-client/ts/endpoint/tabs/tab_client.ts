@@ -5,7 +5,7 @@
  * Every tab queues for the store's lock, so the platform picks the next owner as soon as the current one closes or crashes. `election.ts`
  * has the phases and makes the decisions, and this class carries them out. Start at `#visit`.
  */
-import { ConclaveError, hasCode } from "../../rules/errors.js";
+import { type ConclaveError, hasCode } from "../../rules/errors.js";
 import type { Log } from "../../rules/log/log.js";
 import type { Level } from "../../rules/log/logger.js";
 import { abortable, whenAborted } from "../../rules/util/abort.js";
@@ -19,7 +19,7 @@ import { onResume, onSuspend } from "../host/page_lifecycle.js";
 import { isPlatform } from "../host/select.js";
 import type { ArgumentsOf, LocalEndpoint, Operation, ResultOf } from "../owner/local_endpoint.js";
 import type { Watcher } from "../owner/messages.js";
-import { Ended } from "./call_errors.js";
+import { Ended, storeDeleted } from "./call_errors.js";
 import { Election, type Step } from "./election.js";
 import type { EndpointClient, Subscription } from "./endpoint_client.js";
 import { OwnerLink } from "./owner_link.js";
@@ -101,7 +101,7 @@ export class TabClient implements EndpointClient {
       await abortable(this.#link.connected, signal);
     } catch (thrown) {
       await this.close();
-      throw thrown instanceof Ended ? (thrown.failure ?? thrown.errorFor("open", false)) : thrown;
+      throw thrown instanceof Ended ? thrown.errorForOpening() : thrown;
     }
   }
 
@@ -325,6 +325,6 @@ function nothing(): void {}
 /** A browser also closes a database when it clears the site's data. Opening then would put a new agent behind the old endpoint. */
 async function requireStore({ host, store }: TabOptions): Promise<void> {
   const database = await host.existing(store);
-  if (database === undefined) throw new ConclaveError("closed", "the store was deleted", { retryable: true });
+  if (database === undefined) throw storeDeleted();
   database.close();
 }

@@ -12,7 +12,7 @@ export function toBase64url(bytes: Uint8Array): string {
 /** Decodes base64url. */
 export function fromBase64url(text: string): Bytes {
   const binary = atob(text.replaceAll("-", "+").replaceAll("_", "/"));
-  // `Uint8Array.from` takes ten times as long, and a page of a history has hundreds of signed statements.
+  // `Uint8Array.from` calls a function for each byte, and a page of a history has hundreds of signed statements.
   const bytes = new Uint8Array(binary.length);
   for (let at = 0; at < binary.length; at += 1) bytes[at] = binary.charCodeAt(at);
   return bytes;
