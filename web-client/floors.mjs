@@ -24,6 +24,7 @@ const CLIENT_FEATURES = [
   "retirement",
   "notifications",
   "react",
+  "chat",
   "cloudflare",
 ];
 const APPROVALS_FEATURES = [

@@ -79,6 +79,7 @@ export { fromBase64url, toBase64url } from "./rules/util/base64url.js";
 // Showing a value in a page.
 export { type LiveSource, LiveValue } from "./app/live/live.js";
 export { isSlowToDraw } from "./app/value_view/rules/shown_value.js";
+export { saveFile } from "./app/value_view/save_file.js";
 export { adoptStyles, VALUE_STYLES } from "./app/value_view/styles.js";
 export { type CreateNode, type DecorateNode, MARK_WORDS, ValueView } from "./app/value_view/value_view.js";
 export { DISGUISE_TEXTS, disguisesIn } from "./rules/content/disguised_text.js";

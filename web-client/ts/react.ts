@@ -1,10 +1,14 @@
 /**
- * A provider and hooks for React 18 and later. They are safe in StrictMode, in hot reloads and on a server.
+ * A chat, a provider and hooks for React 18 and later. They are safe in StrictMode, in hot reloads and on a server.
  *
  * @module react
  */
 "use client";
 
+export { Chat, type ChatProps } from "./app/chat/chat.js";
+export { ConversationList, type ConversationListProps } from "./app/chat/conversation_list.js";
+export type { ChatAppearance } from "./app/chat/presenter.js";
+export type { ChatWords } from "./app/chat/words.js";
 export type { Disguise } from "./rules/content/disguised_text.js";
 export { ConclaveError } from "./rules/errors.js";
 export type * from "./app/conversations/rules/types.js";

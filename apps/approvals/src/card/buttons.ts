@@ -2,12 +2,9 @@
  * A click starts work that takes time and can fail, and the person must see both. These are the card's buttons, with their progress and
  * their errors.
  */
-import { safeFileName } from "@conclave/client";
+import { saveFile } from "@conclave/client/extension";
 import { Fragment, createElement as h, type ReactNode, useState } from "react";
 import type { CardWords } from "./words.js";
-
-/** Some browsers read a download's address only after the person has chosen a folder. */
-const DOWNLOAD_MS_MAX = 60_000;
 
 interface ButtonProps {
   readonly className?: string;
@@ -70,13 +67,9 @@ interface SaveProps extends Pick<ButtonProps, "className" | "children"> {
   readonly words: CardWords;
 }
 
-/** Saves a file under its name. A file that is opened in a tab gets a random name, without its extension. */
+/** Saves a file under its name. */
 export function SaveButton({ name, load, words, ...rest }: SaveProps): ReactNode {
   const { isBusy, alert, run } = useTask(words);
-  async function save(): Promise<void> {
-    const href = URL.createObjectURL(await load());
-    Object.assign(document.createElement("a"), { href, download: safeFileName(name) }).click();
-    setTimeout(() => URL.revokeObjectURL(href), DOWNLOAD_MS_MAX);
-  }
+  const save = async (): Promise<void> => saveFile(await load(), name);
   return h(Fragment, {}, h(Button, { ...rest, isBusy, onPress: () => run(save) }), alert);
 }

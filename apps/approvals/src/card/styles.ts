@@ -5,11 +5,6 @@
 
 export const CARD_STYLES = `
 .conclave-card {
-  --_background: var(--conclave-background, Canvas);
-  --_accent: var(--conclave-accent, color-mix(in srgb, #1c9c74 60%, var(--_text)));
-  --_danger: var(--conclave-danger, color-mix(in srgb, #ff4626 60%, var(--_text)));
-  --_radius: var(--conclave-radius, 0.5rem);
-  --_sunken: color-mix(in srgb, var(--_text) 4%, var(--_background));
   --_tint: color-mix(in srgb, currentColor 11%, transparent);
   box-sizing: border-box; min-width: 0; padding: clamp(0.875rem, 3.5vw, 1.5rem);
   border: 1px solid var(--_line); border-radius: calc(1.75 * var(--_radius));

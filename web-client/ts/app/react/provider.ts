@@ -89,6 +89,11 @@ export function useEndpoint(): Endpoint | undefined {
   return useSession(({ endpoint }) => endpoint)[0];
 }
 
+/** The provider's endpoint, also while its store is still being checked. @internal */
+export function useReadable(): Endpoint | undefined {
+  return useSession((state) => (state.status === "opening" ? state.early : state.endpoint))[0];
+}
+
 /** Returns whether the endpoint is open and online, and who it is. */
 export function useConnection(): ConnectionState {
   const [state, { retry, reset }] = useSession((whole) => whole);

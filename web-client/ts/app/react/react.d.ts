@@ -1,4 +1,4 @@
-// The parts of React that this folder and the approvals' card import. This file is not in the package: an app has React's own types.
+// The parts of React that this folder, the chat and the approvals' card import. This file is not in the package: an app has React's own types.
 
 declare module "react" {
   export type ReactNode = unknown;
@@ -13,11 +13,12 @@ declare module "react" {
     ...children: ReactNode[]
   ): ReactNode;
   export function createElement(tag: string, props: object, ...children: ReactNode[]): ReactNode;
+  export function memo<Props>(component: (props: Props) => ReactNode): (props: Props) => ReactNode;
   export function useCallback<T>(callback: T, dependencies: readonly unknown[]): T;
   export function useContext<T>(context: Context<T>): T;
   export function useEffect(effect: () => (() => void) | undefined, dependencies?: readonly unknown[]): void;
   export function useId(): string;
-  export function useLayoutEffect(effect: () => void, dependencies: readonly unknown[]): void;
+  export function useLayoutEffect(effect: () => (() => void) | void, dependencies: readonly unknown[]): void;
   export function useMemo<T>(make: () => T, dependencies: readonly unknown[]): T;
   export function useRef<T>(initial: T): { current: T };
   export function useState<T>(initial: T): [T, (next: T) => void];

@@ -1,6 +1,5 @@
 /** A component must render again when a post arrives. These hooks subscribe it to the list of conversations, or to the view of one. */
 import { useEffect, useMemo } from "react";
-import type { Endpoint } from "../../endpoint/index.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { Address } from "../../rules/types.js";
 import { optionCheck } from "../../rules/util/options.js";
@@ -8,7 +7,7 @@ import { conversation, conversations } from "../conversations/conversations.js";
 import { LOADING, LOADING_LIST } from "../conversations/rules/loading.js";
 import type { ConversationSnapshot, ConversationsSnapshot } from "../conversations/rules/types.js";
 import type { ConversationActions, ConversationsOptions, ConversationView } from "../conversations/types.js";
-import { useSession } from "./provider.js";
+import { useReadable } from "./provider.js";
 import { useLive } from "./use_live.js";
 
 /** How to use a conversation. */
@@ -18,10 +17,6 @@ export interface UseConversationOptions {
 }
 
 const checkOptions = /* @__PURE__ */ optionCheck<UseConversationOptions>({ markRead: true });
-
-/** The provider's endpoint, also while its store is still being checked. */
-const useReadable = (): Endpoint | undefined =>
-  useSession((state) => (state.status === "opening" ? state.early : state.endpoint))[0];
 
 /** Returns the conversations, the newest first. */
 export function useConversations(options: ConversationsOptions = {}): ConversationsSnapshot {

@@ -8,12 +8,18 @@
  * colour, so it is dark on a light page and light on a dark one. Our oldest browsers have no `light-dark()`.
  */
 export const VALUE_STYLES = `
-.conclave-card, .conclave-value {
+.conclave-card, .conclave-value, .conclave-chat, .conclave-conversations {
+  --_background: var(--conclave-background, Canvas);
   --_text: var(--conclave-text, CanvasText);
   --_quiet: var(--conclave-quiet, color-mix(in srgb, #78867f 60%, var(--_text)));
   --_line: var(--conclave-line, color-mix(in srgb, var(--_text) 16%, transparent));
   --_literal: var(--conclave-literal, color-mix(in srgb, #2f84ff 60%, var(--_text)));
   --_warning: var(--conclave-warning, color-mix(in srgb, #b87400 60%, var(--_text)));
+  --_accent: var(--conclave-accent, color-mix(in srgb, #1c9c74 60%, var(--_text)));
+  --_danger: var(--conclave-danger, color-mix(in srgb, #ff4626 60%, var(--_text)));
+  --_radius: var(--conclave-radius, 0.5rem);
+  --_sunken: color-mix(in srgb, var(--_text) 4%, var(--_background));
+  --_edge: color-mix(in srgb, var(--_text) 48%, var(--_background));
 }
 .conclave-text {
   display: inline-block; max-width: 100%; vertical-align: top; text-align: start;

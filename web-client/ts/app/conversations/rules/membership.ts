@@ -44,9 +44,12 @@ export function checkMembership(written: Address, members: readonly Member[], vi
     throw new ConclaveError("invalid-address", `a conversation needs a member besides the devices of ${viewer.user}`);
 }
 
+/** How many members certify a post, except for the first. */
+export const quorumOf = (members: number): number => members - Math.floor((members - 1) / 3);
+
 /** Whether too few members are left to certify a post. The first post needs all of them, and each later one a quorum. */
 const lacksQuorum = (members: number, retired: number, posts: number): boolean =>
-  retired > (posts === 0 ? 0 : Math.floor((members - 1) / 3));
+  members - retired < (posts === 0 ? members : quorumOf(members));
 
 const describe = ({ agent, user }: Member): string => (user === undefined ? agent : `${agent} of ${user}`);
 

@@ -1,0 +1,88 @@
+/** `<ConversationList>` shows this device's conversations beside a `<Chat>`, each with its last post and its number of unread posts. */
+import { createElement as h, type ReactNode, useEffect, useRef, useState } from "react";
+import { markHidden } from "../../rules/content/hidden.js";
+import type { Address, GroupAddress } from "../../rules/types.js";
+import type { ConversationSummary, Row } from "../conversations/rules/types.js";
+import { useConversations } from "../react/use_conversations.js";
+import { type ChatAppearance, type Presenter, unseen, usePresenter, withStyles } from "./presenter.js";
+import { shortened, timesOf } from "./rules/post.js";
+import { alertOf, button } from "./task.js";
+
+/** Strangers choose how many conversations there are, so the list grows only on request. */
+const LINES_PER_PAGE = 25;
+const PREVIEW_LENGTH_MAX = 80;
+
+/** The props of {@link ConversationList}. */
+export interface ConversationListProps extends ChatAppearance {
+  /** The conversation to highlight. */
+  readonly selected?: Address | undefined;
+  /** Gets the address in the form that is the same for all members. Pass it to {@link Chat}. */
+  readonly onSelect: (address: GroupAddress) => void;
+}
+
+function previewOf(last: Row | undefined, isGroup: boolean, show: Presenter): ReactNode {
+  if (last === undefined) return show.words.noPosts;
+  const author = last.mine ? show.words.you : isGroup && show.name(last.from);
+  const text = shortened(last.text || markHidden(last.files[0]?.name ?? ""), PREVIEW_LENGTH_MAX);
+  return h("span", {}, author && h("bdi", {}, author), author && ": ", h("bdi", {}, text));
+}
+
+function line(summary: ConversationSummary, { selected, onSelect }: ConversationListProps, show: Presenter): ReactNode {
+  const { address, sharedAddress, members, last, unread, isInvitation } = summary;
+  // A line has no room to say that a date is only its author's word.
+  const time = last && timesOf(last).time;
+  const props = {
+    type: "button",
+    className: "conclave-line",
+    "data-address": address,
+    "aria-current": selected === address || selected === sharedAddress || undefined,
+    onClick: () => onSelect(sharedAddress),
+  };
+  const content = [
+    show.faces(members),
+    show.parties(members),
+    h(
+      "span",
+      { className: "conclave-when" },
+      isInvitation ? h("b", {}, show.words.isInvitation) : time && show.time(time),
+    ),
+    h("span", { className: "conclave-last" }, previewOf(last, members.length > 1, show)),
+    unread > 0 && h("span", { className: "conclave-badge" }, unread, unseen(` ${show.words.unread}`)),
+  ];
+  return h("li", { key: address }, h("button", props, ...content));
+}
+
+/**
+ * Lists this device's conversations, the newest first, with strangers' invitations. It needs a {@link ConclaveProvider} above it, and
+ * brings its own styles. A conversation is listed from its first post on.
+ *
+ * @example
+ * ```tsx
+ * const [address, setAddress] = useState<Address>();
+ * return <><ConversationList selected={address} onSelect={setAddress} /><Chat address={address} /></>;
+ * ```
+ */
+export function ConversationList(props: ConversationListProps): ReactNode {
+  const show = usePresenter(props);
+  const { words } = show;
+  const [limit, setLimit] = useState(LINES_PER_PAGE);
+  const list = useConversations({ limit });
+  // The shorter list stays until the longer one is read, and with it the place to which the person has scrolled.
+  const shorter = useRef(list);
+  useEffect(() => void (list.isLoading || (shorter.current = list)));
+  const { conversations, isLoading, error } = list.isLoading && limit > LINES_PER_PAGE ? shorter.current : list;
+
+  const isEmpty = conversations.length === 0 && error === undefined;
+  return h(
+    "div",
+    { ref: withStyles, className: `conclave-conversations ${props.className ?? ""}` },
+    error !== undefined && alertOf(words.error(error)),
+    isEmpty && h("p", { className: "conclave-hint" }, isLoading ? words.loading : words.noConversations),
+    h(
+      "ul",
+      { "aria-label": words.conversations, "aria-busy": list.isLoading },
+      conversations.map((one) => line(one, props, show)),
+    ),
+    conversations.length >= limit && button(words.moreConversations, () => setLimit(limit + LINES_PER_PAGE)),
+  );
+}

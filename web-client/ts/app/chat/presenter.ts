@@ -1,0 +1,98 @@
+/** All parts of a chat must write a name, a time or a size in the same way, and in the app's language. This file does that for them. */
+import { createElement as h, type ReactNode, useMemo } from "react";
+import { markHidden } from "../../rules/content/hidden.js";
+import type { Party } from "../../rules/content/statement.js";
+import { adoptStyles, VALUE_STYLES } from "../value_view/styles.js";
+import { CHAT_STYLES } from "./styles.js";
+import { CHAT_WORDS, type ChatWords } from "./words.js";
+
+/** The number of `data-colour` values in `styles.ts`. */
+const COLOURS = 4;
+
+/** The props that {@link Chat} and {@link ConversationList} share. */
+export interface ChatAppearance {
+  /** Replaces any of the English words, and gives users their names. */
+  readonly words?: Partial<ChatWords> | undefined;
+  /** The language tag for times, sizes and lists, such as `de-CH`. By default the browser's. */
+  readonly locale?: string | undefined;
+  /** Is added to the class of the outer element. */
+  readonly className?: string | undefined;
+}
+
+export class Presenter {
+  readonly words: ChatWords;
+  readonly #locale: string | undefined;
+  readonly #lists: Intl.ListFormat;
+  readonly #today = new Date();
+
+  constructor(own: Partial<ChatWords> | undefined, locale: string | undefined) {
+    this.words = { ...CHAT_WORDS, ...own };
+    this.#locale = locale;
+    this.#lists = new Intl.ListFormat(locale);
+  }
+
+  /** A user chooses her id, and often her name too. */
+  name(party: Party): string {
+    return markHidden(this.words.party(party));
+  }
+
+  list(names: readonly string[]): string {
+    return this.#lists.format(names);
+  }
+
+  names(parties: readonly Party[]): string {
+    return this.list(parties.map((party) => this.name(party)));
+  }
+
+  /** Each name and each tag has an element of its own, so that no name can imitate two names, or a tag. */
+  parties(parties: readonly Party[]): ReactNode {
+    const items = parties.map((party) => {
+      const tag = this.words.tag(party);
+      const name = h("bdi", { translate: "no" }, this.name(party));
+      return h("span", {}, name, tag !== undefined && " ", tag !== undefined && h("small", {}, tag));
+    });
+    return h("span", { className: "conclave-names" }, ...items);
+  }
+
+  /** A coloured initial. It is decoration: the name is always given as text too. */
+  avatar(party: Party, { name = this.name(party), isMissing = false } = {}): ReactNode {
+    const colour = [...this.name(party)].reduce((hash, letter) => (31 * hash + letter.charCodeAt(0)) % COLOURS, 0);
+    const data = { "data-colour": colour, "data-initial": [...name][0], "data-missing": isMissing || undefined };
+    return h("span", { className: "conclave-avatar", "aria-hidden": true, ...data });
+  }
+
+  faces(parties: readonly Party[]): ReactNode {
+    return h("span", { className: "conclave-faces" }, ...parties.slice(0, 2).map((party) => this.avatar(party)));
+  }
+
+  /** Gives the day too, unless it is today. */
+  time(ms: number): string {
+    const date = new Date(ms);
+    const year = date.getFullYear() === this.#today.getFullYear() ? undefined : "numeric";
+    const isToday = date.toDateString() === this.#today.toDateString();
+    const day = isToday ? {} : ({ day: "numeric", month: "short", year } as const);
+    return date.toLocaleString(this.#locale, { ...day, hour: "numeric", minute: "2-digit" });
+  }
+
+  size(bytes: number): string {
+    const isLarge = bytes >= 999_950;
+    const format = { style: "unit", unit: isLarge ? "megabyte" : "kilobyte", maximumFractionDigits: 1 } as const;
+    return Math.max(bytes / (isLarge ? 1e6 : 1e3), 0.1).toLocaleString(this.#locale, format);
+  }
+}
+
+/** Returns the same presenter until the words, the language or the day change, so that unchanged posts are not rendered again. */
+export function usePresenter({ words, locale }: ChatAppearance): Presenter {
+  const today = new Date().toDateString();
+  return useMemo(() => new Presenter(words, locale), [words, locale, today]);
+}
+
+/** The `ref` of a component's outer element. */
+export function withStyles(element: HTMLElement | null): void {
+  if (element === null) return;
+  adoptStyles(element, VALUE_STYLES);
+  adoptStyles(element, CHAT_STYLES);
+}
+
+/** Text that only screen readers get. */
+export const unseen = (text: string): ReactNode => h("span", { className: "conclave-unseen" }, text);

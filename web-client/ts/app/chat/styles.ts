@@ -1,0 +1,199 @@
+/**
+ * A chat must look right in an app that adds no CSS. These are its styles, on top of the colours in `VALUE_STYLES`. Light and dark follow
+ * the page's `color-scheme`. The rules in `:where()` yield to any class of the app.
+ */
+
+const COMMON = `
+:where(.conclave-chat, .conclave-conversations) {
+  box-sizing: border-box; min-width: 0; color: var(--_text); font-size: 0.9375rem; line-height: 1.45; text-align: start; overflow-wrap: anywhere;
+}
+:is(.conclave-chat, .conclave-conversations) :where(*, ::before) { box-sizing: border-box; }
+:is(.conclave-chat, .conclave-conversations) :where(h2, p, ol, ul, li, details) { margin: 0; padding: 0; list-style: none; }
+:is(.conclave-chat, .conclave-conversations) :focus-visible { outline: 2px solid; outline-color: var(--_accent); outline-offset: -2px; }
+.conclave-unseen { position: absolute; width: 1px; height: 1px; overflow: hidden; clip-path: inset(50%); white-space: nowrap; }
+.conclave-hint { color: var(--_quiet); font-size: 0.8125rem; }
+.conclave-alert { color: var(--_danger); font-size: 0.8125rem; }
+.conclave-caution { color: var(--_warning); font-size: 0.8125rem; }
+
+.conclave-buttons { display: flex; flex-wrap: wrap; gap: 0.375rem; align-items: center; }
+.conclave-action {
+  flex: none; display: inline-flex; align-items: center; justify-content: center; width: auto; min-height: 2rem; margin: 0; padding: 0.25rem 0.75rem;
+  border: 1px solid; border-color: var(--_edge); border-radius: var(--_radius); background: var(--_background); color: var(--_text);
+  font: inherit; font-size: 0.8125rem; font-weight: 500; text-decoration: none; overflow-wrap: normal; cursor: pointer;
+}
+.conclave-action.conclave-action:focus-visible { outline-offset: 2px; }
+.conclave-action:hover { border-color: var(--_text); }
+.conclave-action.conclave-primary { border-color: var(--_accent); background: var(--_accent); color: var(--_background); }
+.conclave-action[aria-disabled] { border-color: var(--_line); color: var(--_quiet); cursor: default; }
+@media (pointer: coarse) { .conclave-action { min-height: 2.5rem; } }
+
+.conclave-avatar {
+  --_colour: var(--_accent);
+  flex: none; display: inline-grid; place-items: center; width: var(--_size, 2rem); height: var(--_size, 2rem);
+  border: 1px solid var(--_colour); border-radius: 50%; background: var(--_colour); color: var(--_background);
+  font-size: calc(var(--_size, 2rem) * 0.3 + 0.25rem); font-weight: 600; line-height: 1; text-transform: uppercase;
+}
+.conclave-avatar::before { content: attr(data-initial); }
+.conclave-avatar[data-colour="1"] { --_colour: color-mix(in srgb, #c255bf 60%, var(--_text)); }
+.conclave-avatar[data-colour="2"] { --_colour: var(--_warning); }
+.conclave-avatar[data-colour="3"] { --_colour: var(--_literal); }
+.conclave-avatar[data-missing] { border: 1px dashed var(--_edge); background: transparent; scale: 0.9; }
+.conclave-avatar[data-missing]::before { content: none; }
+@media (prefers-reduced-motion: no-preference) { .conclave-avatar { transition: background 0.25s, scale 0.25s; } }
+.conclave-faces { --_size: 2.25rem; flex: none; display: flex; }
+.conclave-faces:empty { display: none; }
+.conclave-faces:has(* + *) { --_size: 1.375rem; width: 2.25rem; }
+.conclave-faces > * + * { margin-top: 0.875rem; margin-inline-start: -0.5rem; }
+.conclave-names { display: block; overflow: hidden; font-weight: 600; text-overflow: ellipsis; white-space: nowrap; }
+.conclave-names > :not(:last-child)::after { content: ", "; color: var(--_quiet); }
+.conclave-names small {
+  padding: 0 0.4rem; border: 1px solid var(--_line); border-radius: 1rem; color: var(--_quiet); font-size: 0.6875rem; font-weight: 400;
+}
+`;
+
+const LIST = `
+.conclave-conversations > :is(p, .conclave-action) { margin: 0.75rem 0.625rem; }
+.conclave-line {
+  position: relative; display: grid; grid-template-columns: 2.25rem minmax(0, 1fr) auto; gap: 0 0.625rem; align-items: center; width: 100%; margin: 0;
+  padding: 0.625rem; border: 0; border-radius: var(--_radius); background: none; color: inherit; font: inherit; font-size: 0.875rem; text-align: start; cursor: pointer;
+}
+.conclave-line:hover { background: var(--_sunken); }
+.conclave-line[aria-current] { background: color-mix(in srgb, var(--_accent) 12%, transparent); }
+.conclave-line > .conclave-faces { grid-row: 1 / 3; }
+.conclave-when { color: var(--_quiet); font-size: 0.75rem; white-space: nowrap; }
+.conclave-when > b { color: var(--_warning); font-weight: 600; }
+.conclave-last { grid-column: 2; overflow: hidden; color: var(--_quiet); font-size: 0.8125rem; text-overflow: ellipsis; white-space: nowrap; }
+.conclave-last:last-child { grid-column: 2 / 4; }
+.conclave-badge {
+  justify-self: end; padding: 0 0.45rem; border-radius: 1rem; background: var(--_accent); color: var(--_background); font-size: 0.75rem; font-weight: 600;
+}
+`;
+
+const FRAME = `
+:where(.conclave-chat) {
+  display: flex; height: 100%; min-height: 0; overflow: hidden;
+  border: 1px solid var(--_line); border-radius: calc(1.75 * var(--_radius)); background: var(--_background);
+}
+.conclave-chat > * { --_inset: max(0.75rem, 2.5%, 50% - 24rem); flex: 1; display: flex; flex-direction: column; min-width: 0; }
+.conclave-chat > .conclave-choose { gap: 0.75rem; align-items: center; justify-content: center; min-height: 12rem; padding: 1rem; color: var(--_quiet); }
+.conclave-bar { flex: none; display: flex; gap: 0.625rem; align-items: center; min-height: 3.5rem; padding: 0 1rem; border-bottom: 1px solid var(--_line); }
+.conclave-bar > div:has(> h2) { flex: 1; min-width: 0; }
+.conclave-bar h2 { color: inherit; font: inherit; font-size: 1rem; line-height: 1.35; letter-spacing: normal; }
+.conclave-bar h2 + p { overflow: hidden; color: var(--_quiet); font-size: 0.8125rem; text-overflow: ellipsis; white-space: nowrap; }
+.conclave-export:not(:empty) {
+  display: grid; gap: 0.5rem; min-height: 0; padding: 0.75rem 1rem; overflow-y: auto;
+  border-bottom: 1px solid var(--_line); background: var(--_sunken); font-size: 0.8125rem;
+}
+.conclave-export code { display: block; padding: 0; background: none; color: inherit; font-size: inherit; user-select: all; }
+
+.conclave-notices { flex: none; max-height: 40%; overflow-y: auto; }
+.conclave-notices > * {
+  display: flex; flex-wrap: wrap; gap: 0.375rem 0.75rem; align-items: center; padding: 0.625rem var(--_inset);
+  background: color-mix(in srgb, var(--_tone, var(--_warning)) 12%, var(--_background)); font-size: 0.8125rem;
+}
+.conclave-notice > p { flex: 1 12rem; overflow: hidden; }
+.conclave-notice:is([data-kind="error"], [data-kind="changedKey"]) { --_tone: var(--_danger); }
+.conclave-notice:is([data-kind="ended"], [data-kind="elsewhere"], [data-kind="opening"], [data-kind="awaited"]) { --_tone: var(--_quiet); }
+`;
+
+const POSTS = `
+.conclave-timeline { position: relative; flex: 1 1000 24rem; min-height: 3rem; }
+.conclave-timeline > .conclave-action { position: absolute; bottom: 0.75rem; left: 50%; translate: -50%; border-radius: 2rem; box-shadow: 0 4px 16px -4px #0006; }
+.conclave-scroller { position: absolute; inset: 0; display: flex; flex-direction: column; overflow: hidden auto; overflow-anchor: none; }
+/* A short conversation sits at the bottom, next to the field. */
+.conclave-scroller > div { margin-top: auto; padding: 1rem var(--_inset) 0.5rem; }
+.conclave-scroller > div > :not(ol) { display: flex; width: fit-content; max-width: 26rem; margin: 0 auto 1rem; text-align: center; }
+
+.conclave-chat .conclave-post { display: grid; grid-template-columns: 2.5rem minmax(0, 1fr); justify-items: start; margin-top: 0.625rem; }
+.conclave-chat .conclave-post[data-continues] { margin-top: 0.125rem; }
+.conclave-chat .conclave-post[data-mine] { grid-template-columns: 1rem minmax(0, 1fr); justify-items: end; }
+.conclave-post > * { grid-column: 2; max-width: 100%; }
+.conclave-post > .conclave-avatar { grid-area: 2 / 1; }
+.conclave-author { margin-bottom: 0.25rem; font-size: 0.8125rem; }
+/* The name stays for screen readers. */
+.conclave-post:is([data-continues], [data-mine]) > :is(.conclave-author, .conclave-avatar) { width: 1px; height: 1px; margin: 0; overflow: hidden; clip-path: inset(50%); }
+.conclave-post > .conclave-bubble {
+  grid-row: 2; display: grid; grid-template-columns: minmax(0, 1fr); gap: 0.375rem; max-width: min(100%, 32rem); padding: 0.5rem 0.875rem;
+  border: 1px solid transparent; border-radius: calc(2.25 * var(--_radius)); border-start-start-radius: calc(0.6 * var(--_radius));
+  background: color-mix(in srgb, var(--_text) 8%, var(--_background));
+}
+/* Without the clipping, stacked combining marks would paint over the rest of the page. */
+.conclave-post-text, .conclave-quote { overflow: hidden; white-space: pre-wrap; }
+.conclave-post-text:empty { display: none; }
+.conclave-bubble > .conclave-quote { padding-inline-start: 0.5rem; border-inline-start: 2px solid; font-size: 0.875em; }
+.conclave-bubble > .conclave-attachment { margin-inline: -0.375rem; }
+.conclave-bubble > .conclave-alert { color: inherit; }
+.conclave-post[data-mine] > .conclave-bubble {
+  border-radius: calc(2.25 * var(--_radius)); border-end-end-radius: calc(0.6 * var(--_radius)); background: var(--_accent); color: var(--_background);
+}
+.conclave-post:not([data-kind="message"]) > .conclave-bubble { font-size: 0.8125rem; }
+.conclave-post:not([data-status="certified"]) > .conclave-bubble { border: 1px dashed var(--_edge); background: none; color: inherit; }
+
+.conclave-receipt {
+  --_size: 1.125rem;
+  display: flex; flex-wrap: wrap; gap: 0 0.625rem; align-items: center; width: fit-content; min-height: 1.75rem;
+  border-radius: var(--_radius); color: var(--_quiet); font-size: 0.75rem; list-style: none; cursor: pointer;
+}
+.conclave-receipt::-webkit-details-marker { display: none; }
+[data-mine] .conclave-receipt { flex-direction: row-reverse; margin-inline-start: auto; }
+.conclave-time { margin-inline-end: 0.5rem; }
+.conclave-outcome { color: var(--_warning); }
+.conclave-receipt:hover .conclave-outcome { text-decoration: underline; }
+[data-status="certified"] .conclave-outcome { color: var(--_accent); }
+[data-status="certified"] .conclave-outcome::before { content: "✓ " / ""; }
+[data-status="failed"] .conclave-outcome { color: var(--_danger); }
+.conclave-steps { display: none; gap: 0.5rem; }
+[open] > .conclave-receipt .conclave-steps { display: flex; }
+.conclave-steps > * { display: flex; gap: 1px; align-items: center; }
+.conclave-steps > * > span:first-child { margin-inline-end: 0.2rem; }
+
+.conclave-chat .conclave-aside { margin-block: 0.75rem; color: var(--_quiet); font-size: 0.8125rem; text-align: center; }
+.conclave-chat .conclave-first-new { display: flex; gap: 0.5rem; align-items: center; margin-top: 0.5rem; color: var(--_danger); font-size: 0.75rem; font-weight: 600; }
+.conclave-first-new::before { content: ""; flex: 1; border-top: 1px solid; }
+
+.conclave-attachment {
+  display: flex; gap: 0.75rem; align-items: center; padding: 0.5rem 0.625rem; border: 1px solid var(--_line);
+  border-radius: calc(1.5 * var(--_radius)); background: var(--_background); color: var(--_text); font-size: 0.875rem; line-height: 1.35;
+}
+/* A sheet with a cut corner. */
+.conclave-attachment::before {
+  content: ""; flex: none; width: 1.25rem; height: 1.625rem; border-radius: 0.2rem; background: var(--_accent); clip-path: polygon(0 0, 60% 0, 100% 30%, 100% 100%, 0 100%);
+}
+.conclave-attachment > span { flex: 1; display: grid; min-width: 4rem; }
+.conclave-attachment bdi { overflow: hidden; font-weight: 600; }
+.conclave-attachment small { color: var(--_quiet); }
+.conclave-chat progress { width: 100%; accent-color: var(--_accent); }
+`;
+
+const COMPOSER = `
+.conclave-composer { flex: none; display: grid; grid-template-columns: minmax(0, 1fr); padding: 0.5rem var(--_inset) 0.75rem; }
+.conclave-tray { max-height: 30dvh; overflow-y: auto; }
+.conclave-tray > *, .conclave-composer > .conclave-alert { margin-bottom: 0.375rem; }
+.conclave-unsent { display: grid; gap: 0.375rem; padding: 0.5rem 0.625rem; overflow: hidden; border: 1px dashed var(--_edge); border-radius: calc(1.5 * var(--_radius)); }
+.conclave-unsent > p { max-height: 2lh; overflow: hidden; white-space: pre-wrap; }
+.conclave-unsent > .conclave-buttons > :first-child { flex: 1 10rem; width: auto; }
+.conclave-unsent[data-state="failed"] { border-color: var(--_danger); }
+/* Most posts are stored within milliseconds, and must not flash here. */
+.conclave-unsent[data-state="sending"] { animation: conclave-late 0.4s step-end; }
+@keyframes conclave-late { from { max-height: 0; margin: 0; padding: 0; border-width: 0; } to { max-height: 100dvh; } }
+
+.conclave-field { display: flex; align-items: end; padding: 0.25rem; border: 1px solid var(--_edge); border-radius: calc(3 * var(--_radius)); }
+.conclave-field:has(textarea:focus) { outline: 2px solid var(--_accent); outline-offset: -1px; }
+/* A phone zooms in on a field with a smaller font. */
+.conclave-chat .conclave-field > textarea {
+  flex: 1; min-width: 0; min-height: 0; max-height: 25dvh; margin: 0; padding: 0.5rem 0.25rem; border: 0; outline: 0; box-shadow: none;
+  background: none; color: inherit; font: inherit; font-size: 1rem; line-height: 1.5; resize: none;
+}
+.conclave-field > ::placeholder { color: var(--_quiet); }
+.conclave-field > input { display: none; }
+.conclave-field > button {
+  flex: none; display: grid; place-items: center; width: 2.5rem; height: 2.5rem; min-height: 0; margin: 0; padding: 0;
+  border: 0; border-radius: 50%; background: none; color: var(--_quiet); cursor: pointer;
+}
+.conclave-field > button:is(:hover, [aria-disabled="true"]) { background: var(--_sunken); }
+.conclave-field > .conclave-primary[aria-disabled="false"] { background: var(--_accent); color: var(--_background); }
+.conclave-chat .conclave-field > button:focus-visible { outline-offset: 1px; }
+.conclave-field svg { width: 1.25rem; height: 1.25rem; fill: none; stroke: currentColor; stroke-width: 2; stroke-linecap: round; stroke-linejoin: round; }
+`;
+
+export const CHAT_STYLES = /* @__PURE__ */ [COMMON, LIST, FRAME, POSTS, COMPOSER].join("");

@@ -1,0 +1,251 @@
+/** An app must be able to translate its chat. So every word that `<Chat>` and `<ConversationList>` write is here, with its English default. */
+import { isAgent } from "../../rules/addresses.js";
+import type { Party } from "../../rules/content/statement.js";
+import { ConclaveError, type ErrorCode } from "../../rules/errors.js";
+import { describeError } from "../../rules/util/foreign_error.js";
+
+/** The words of {@link Chat} and {@link ConversationList}. A `name` comes from `party`, and `names` is a list of such, as in "Ann and Ben". */
+export interface ChatWords {
+  /** The name of a user or an agent. By default its id. Give two of them two different names. */
+  readonly party: (party: Party) => string;
+  /** A small label beside a name. By default it marks agents, so that a user cannot pose as one. */
+  readonly tag: (party: Party) => string | undefined;
+  /** The name of the own user. */
+  readonly you: string;
+  /** Explains a failure. A `ConclaveError` has a `code` to translate. */
+  readonly error: (error: unknown) => string;
+  /** While the stored posts or conversations are read. */
+  readonly loading: string;
+
+  /** The list's label for screen readers. */
+  readonly conversations: string;
+  /** Stands in place of an empty list. */
+  readonly noConversations: string;
+  /** The button that makes the list longer. */
+  readonly moreConversations: string;
+  /** Follows the number of unread posts, for screen readers. */
+  readonly unread: string;
+  /** Marks a stranger's conversation in the list. */
+  readonly isInvitation: string;
+  /** Stands for the last post of a conversation that has none. */
+  readonly noPosts: string;
+
+  /** Stands in place of a chat without an `address`. */
+  readonly choose: string;
+  /** Stands below the title. */
+  readonly quorum: (needed: number, members: number) => string;
+  /** The label of the posts, for screen readers. */
+  readonly posts: string;
+  /** Explains the keys, for screen readers. */
+  readonly postsKeys: string;
+  /** Stands above the first post. */
+  readonly beginning: string;
+  /** The button that adds older posts. */
+  readonly older: string;
+  /** The line above the first unread post. */
+  readonly firstNew: string;
+  /** The button that scrolls to the newest post. */
+  readonly newPosts: (count: number) => string;
+
+  /** A post that has not reached the server. */
+  readonly sending: string;
+  /** A post that the members can read, and that its author can still replace. */
+  readonly sent: string;
+  /** A post that lacks `count` signatures or votes. */
+  readonly needs: (count: number) => string;
+  /** A post that enough members have signed and stored. */
+  readonly certified: string;
+  /** A post that will not be certified. The `reason` is English. */
+  readonly failed: (reason: string) => string;
+  /** The label of the members that have signed a post. */
+  readonly signed: string;
+  /** Names them. `names` is empty if there are none. */
+  readonly signedBy: (names: string) => string;
+  /** The label of the members that have stored a post. */
+  readonly stored: string;
+  /** Names them. `names` is empty if there are none. */
+  readonly storedBy: (names: string) => string;
+  /** A time that is only the author's word. */
+  readonly authorsDate: (time: string) => string;
+  /** Quotes the post that a reply answers. The `text` is missing if that post is not loaded. */
+  readonly inReplyTo: (text: string | undefined) => string;
+  /** Warns of a post from a retired or suspended device. */
+  readonly fromRetired: string;
+
+  /** The label of the message field. */
+  readonly message: string;
+  /** Stands in the empty field. */
+  readonly placeholder: string;
+  /** The label of the button that sends. */
+  readonly send: string;
+  /** The label of the button that chooses files. */
+  readonly attach: string;
+  /** For a text of more than about 32,000 bytes. */
+  readonly tooLong: string;
+  /** Stands before the reason why a post was not stored. */
+  readonly notSent: string;
+  /** The button that takes a file out of the next post. */
+  readonly remove: string;
+  /** The button that saves a post's file. */
+  readonly download: string;
+  /** The button that ends an upload or a download. */
+  readonly cancel: string;
+  /** The button that repeats what has failed. */
+  readonly retry: string;
+  /** The button that puts an unsent post back into the field. */
+  readonly edit: string;
+
+  /** The button that makes the file for an outsider. */
+  readonly export: string;
+  /** While that takes its ten seconds at most. */
+  readonly exporting: string;
+  /** Introduces the finished file. */
+  readonly exported: string;
+  /** Says that these members were not online. */
+  readonly unconfirmed: (names: string) => string;
+  /** Says that the server has not signed the file's time. */
+  readonly noTimestamp: string;
+  /** The label of the fingerprint that the check asks for. */
+  readonly fingerprint: string;
+  /** The link that saves the file. */
+  readonly save: string;
+  /** The link to `verifyUrl`. */
+  readonly check: string;
+  /** The button that puts the file away. */
+  readonly close: string;
+
+  /** The stored posts are being checked, so no post can be sent yet. */
+  readonly opening: string;
+  /** The server cannot be reached. */
+  readonly offline: string;
+  /** The members are agreeing on their history, for example after the server was restored. */
+  readonly paused: string;
+  /** A post waits for these members. */
+  readonly awaited: (names: string) => string;
+  /** These members have no room for further posts. */
+  readonly memberFull: (names: string) => string;
+  /** The conversation is on another device of the own user. */
+  readonly elsewhere: string;
+  /** The conversation takes no further posts. */
+  readonly ended: string;
+  /** This device is retired. */
+  readonly retired: string;
+  /** These members have shown a second key. */
+  readonly changedKey: (names: string) => string;
+  /** A stranger began the conversation. */
+  readonly invitation: (name: string) => string;
+  /** Stands before the stranger's first post, while the conversation is not read. */
+  readonly preview: string;
+  /** A member writes from a device that the user has not accepted. */
+  readonly newDevice: (name: string) => string;
+  /** The button that accepts an invitation or a device. */
+  readonly accept: string;
+  /** The button that blocks a stranger. */
+  readonly block: string;
+  /** The user has blocked the other member. */
+  readonly blocked: string;
+  /** The button that ends the block. */
+  readonly unblock: string;
+  /** A member has used up its storage quota on this device. */
+  readonly full: string;
+  /** The button that grants another quota. */
+  readonly allow: string;
+  /** The app has opened the conversation at an older post. */
+  readonly newer: string;
+  /** The button that returns to the newest posts. */
+  readonly showNewest: string;
+}
+
+/** The failures that a person can understand without the error's own message. */
+const ADVICE: Partial<Record<ErrorCode, string>> = {
+  "network-unavailable": "The server cannot be reached. Try again when you are online.",
+  "quota-exceeded": "This browser’s storage is full. The chat goes on when there is room.",
+  "too-large": "The file is too large.",
+  "newer-schema": "This page is out of date. Reload it.",
+  unauthenticated: "Your login has ended. Sign in again.",
+};
+
+function errorText(error: unknown): string {
+  return (error instanceof ConclaveError && ADVICE[error.code]) || `That did not work: ${describeError(error)}`;
+}
+
+export const CHAT_WORDS: ChatWords = {
+  party: (party) => party.slice(party.indexOf(":") + 1),
+  tag: (party) => (isAgent(party) ? "agent" : undefined),
+  you: "You",
+  error: errorText,
+  loading: "Loading…",
+
+  conversations: "Conversations",
+  noConversations: "No conversations on this device yet. A conversation stays on the device where it began.",
+  moreConversations: "Show more",
+  unread: "unread",
+  isInvitation: "Invitation",
+  noPosts: "No posts yet",
+
+  choose: "Choose a conversation",
+  quorum: (needed, members) => `Posts need ${needed} of ${members} members`,
+  posts: "Posts",
+  postsKeys: "Tab goes to the newest post. The up and down arrows go to the others, and Enter shows who has signed.",
+  beginning: "The conversation begins here. Every member signs and keeps each post, so nobody can edit or delete one.",
+  older: "Show older posts",
+  firstNew: "New",
+  newPosts: (count) => (count === 1 ? "1 new post" : `${count} new posts`),
+
+  sending: "Sending",
+  sent: "Sent, not certified",
+  needs: (count) => `Needs ${count} more`,
+  certified: "Certified",
+  failed: (reason) => `Not certified: ${reason}`,
+  signed: "Signed",
+  signedBy: (names) => `Signed by ${names || "nobody yet"}`,
+  stored: "Stored",
+  storedBy: (names) => `Stored by ${names || "nobody yet"}`,
+  authorsDate: (time) => `author’s date: ${time}`,
+  inReplyTo: (text) => (text === undefined ? "In reply to a post that is not shown" : `In reply to “${text}”`),
+  fromRetired: "This came from a device that is retired or suspended. Somebody else may have written it.",
+
+  message: "Message",
+  placeholder: "Write a message",
+  send: "Send",
+  attach: "Attach a file",
+  tooLong: "This text is too long for one post. Send it in parts, or as a file.",
+  notSent: "Not sent.",
+  remove: "Remove",
+  download: "Download",
+  cancel: "Cancel",
+  retry: "Try again",
+  edit: "Edit",
+
+  export: "Export",
+  exporting: "Asking the members to confirm where the history ends…",
+  exported: "Anybody can check this file. It is not encrypted, and does not contain the attached files.",
+  unconfirmed: (names) => `${names} did not confirm where the history ends.`,
+  noTimestamp: "The server did not sign the file’s time.",
+  fingerprint: "The check asks for this server’s fingerprint:",
+  save: "Save the file",
+  check: "Check it",
+  close: "Close",
+
+  opening: "Checking your stored posts. You can send in a moment.",
+  offline: "The server cannot be reached. Your posts are sent when it is back.",
+  paused: "The members are comparing their histories. New posts wait until that is done.",
+  awaited: (names) => `Waiting for ${names}.`,
+  memberFull: (names) => `${names} must allow more posts first.`,
+  elsewhere: "This conversation is on another of your devices. Its posts stay on the devices that signed them.",
+  ended: "This conversation has ended. Its posts stay on the devices that signed them.",
+  retired: "This device is retired. You can read and export its posts, but not write.",
+  changedKey: (names) =>
+    `${names} has shown another key than before. Somebody else may read and write under that name.`,
+  invitation: (name) => `${name} wants to talk.`,
+  preview: "Not certified:",
+  newDevice: (name) => `${name} has a new device. Its posts are hidden until you accept it.`,
+  accept: "Accept",
+  block: "Block",
+  blocked: "You have blocked this member.",
+  unblock: "Unblock",
+  full: "This conversation has used up its room on this device, so new posts wait.",
+  allow: "Allow more",
+  newer: "There are newer posts.",
+  showNewest: "Show the newest",
+};
