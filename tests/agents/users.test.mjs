@@ -196,6 +196,45 @@ test("a new device needs only the login, is known like the old one, causes no `k
   assert.deepEqual(await texts(thief, shop.address), ["later"]);
 });
 
+test("`known` can name a user who has no device yet, and nobody's invitation causes a lookup", async () => {
+  const network = intercepted();
+  await using shop = await program("veras-shop", { accept: "none", known: ["user:vera"], fetch: network.fetch });
+  await using stranger = await device("vince", "laptop");
+  await using vera = await device("vera", "laptop");
+  await stranger.send(shop.address, "me too", { until: "stored" });
+  await until("the invitation", () => shop.state.invitations.length === 1);
+  await vera.send(shop.address, "hello");
+  assert.deepEqual(
+    (await shop.contacts()).map(({ agent }) => agent),
+    [vera.address],
+  );
+  assert.deepEqual(
+    (await shop.invitations()).map(({ from }) => from),
+    [stranger.address],
+  );
+  assert.equal(network.lookups, 0);
+});
+
+test("`accept` can ask for a user's devices, and is asked again after a reply has made her known", async () => {
+  const asked = [];
+  async function accept({ from, members, devicesOf }) {
+    asked.push([await devicesOf("user:wanda"), await devicesOf("user:nobody")]);
+    return members.length === 3 && asked.at(-1)[0].includes(from);
+  }
+  await using shop = await program("wandas-shop", { accept });
+  await using wanda = await device("wanda", "laptop");
+  await using walt = await device("walt", "laptop");
+  const group = `group:${[shop.name, wanda.name, walt.name]}`;
+  await wanda.send(group, "hello");
+  await shop.send(group, "welcome");
+  await wanda.send(shop.address, "and in private?", { until: "stored" });
+  await until("the second question", () => asked.length === 2);
+  assert.deepEqual(asked, Array(2).fill([[wanda.address], []]));
+  assert.deepEqual(await texts(shop, wanda.address), []);
+  await shop.accept(wanda.address);
+  await until("the direct post", async () => (await texts(shop, wanda.address)).length === 1);
+});
+
 test("a block holds after the user has cleared the browser", async () => {
   await using shop = await program("kims-shop");
   await using laptop = await device("kim", "laptop");

@@ -82,7 +82,7 @@ describe("invitations and blocks", () => {
     await until("two decisions", () => page.evaluate(() => window.asked.length === 2));
     await page.call("rule-yes", "send", "agent:ruler", "yes");
     const invitations = (await page.call("ruler", "invitations")).map(({ from, isWaiting }) => `${from} ${isWaiting}`);
-    assert.deepEqual(invitations.sort(), ["agent:rule-error true", "agent:rule-no true", "agent:rule-yes false"]);
+    assert.deepEqual(invitations.sort(), ["agent:rule-error true", "agent:rule-no true"]);
   });
 
   test("an agent named as known needs no acceptance, even if it registers later", async () => {

@@ -33,6 +33,9 @@ extern "C" {
     #[wasm_bindgen(method, getter, js_name = admitsAll)]
     fn admits_all(this: &JsPolicy) -> bool;
 
+    #[wasm_bindgen(method, getter, js_name = hasRule)]
+    fn has_rule(this: &JsPolicy) -> bool;
+
     #[wasm_bindgen(method, getter, js_name = knownBytes)]
     fn known_bytes(this: &JsPolicy) -> Option<f64>;
 
@@ -55,6 +58,8 @@ impl JsPolicy {
         Policy {
             accept: if self.admits_all() {
                 Accept::WhileRoom
+            } else if self.has_rule() {
+                Accept::OnlyChosen
             } else {
                 Accept::Nobody
             },
@@ -133,6 +138,25 @@ impl Handle {
                 .into_iter()
                 .find_map(|stored| driver.engine.preview(&id, &stored.envelope?.group_message?.data));
             first.map_or(JsValue::NULL, |post| to_js(&post.content))
+        })
+        .await
+    }
+
+    /// Lists the devices among the members of the conversation or invitation at this canonical address, each with the hash of
+    /// its user's id. The signed cards have these, so a stranger's invitation causes no lookup, and pins no card.
+    #[wasm_bindgen(unchecked_return_type = "[import('./rules/types.js').AgentAddress, string][]")]
+    pub async fn principals(&self, address: String) -> Result<JsValue, Failure> {
+        self.at_address(address, |driver, address| {
+            let cards = driver
+                .loaded_membership(address)
+                .map_or(&[][..], Membership::cards);
+            let devices = cards.iter().filter_map(|card| {
+                Some(json!([
+                    agent_address(card.agent_name()),
+                    card.user()?.to_string()
+                ]))
+            });
+            to_js(&devices.collect::<Value>())
         })
         .await
     }

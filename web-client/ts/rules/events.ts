@@ -149,7 +149,7 @@ export interface RefusalEvent {
   readonly detail: string;
 }
 
-/** A stranger's conversation began or ceased to wait for `Endpoint.accept`. An invitation that is admitted at once has no event. */
+/** An invitation began or ceased to wait for the option or the method `accept`. One that is admitted at once has no event. */
 export interface InvitationEvent {
   readonly kind: "invitation";
   readonly address: Address;

@@ -191,20 +191,36 @@ export interface SendOptions {
  */
 export type Standing = "known" | "stranger" | "blocked";
 
-/** A conversation that a stranger began, and that this agent has neither accepted nor posted to. */
+/**
+ * A conversation that a stranger began, and that this agent has neither accepted nor posted to. If the option `accept` is a function,
+ * it is any new conversation that the function has not admitted.
+ */
 export interface Invitation {
   readonly address: Address;
   /** The agent that asks. Its signature and its card are verified. */
   readonly from: AgentAddress;
   /** Every member, the local agent included, in canonical order. */
   readonly members: readonly AgentAddress[];
-  /** `true` if the conversation is not being read. `false` if the option `accept` has admitted it. */
+  /** `true` if the conversation is not being read. `false` if `accept: "all"` has admitted it. */
   readonly isWaiting: boolean;
   /**
    * Fetches the first post that `from` has proposed. **It is not certified**, and may never be. Its author is not told. Resolves
    * with `null` if no such post can be read now.
    */
   preview(): Promise<Content | null>;
+  /**
+   * Returns the members that are devices of this user, as the Registry has signed it. It needs no network, and does not say whether a
+   * device is retired. The list is empty if the invitation is gone.
+   *
+   * @example
+   * ```ts
+   * const accept = async ({ from, members, devicesOf }: Invitation) =>
+   *   members.length === 2 && (await devicesOf("user:ann")).includes(from);
+   * ```
+   *
+   * @throws {@link ConclaveError} `invalid-address` if `user` is no user's address.
+   */
+  devicesOf(user: UserAddress): Promise<readonly AgentAddress[]>;
 }
 
 /** A known or blocked agent. */

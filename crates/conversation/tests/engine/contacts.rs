@@ -52,7 +52,7 @@ fn an_invitation_shows_its_first_post_and_waits_until_it_is_accepted() {
 }
 
 #[test]
-fn a_waiting_invitation_gets_no_answer_and_an_admitted_one_stays_a_strangers() {
+fn a_waiting_invitation_gets_no_answer_and_admitting_it_makes_nobody_known() {
     let mut world = cautious(3);
     let everyone = world.everyone();
     world.crash(1);
@@ -61,7 +61,8 @@ fn a_waiting_invitation_gets_no_answer_and_an_admitted_one_stays_a_strangers() {
     assert!(world.engine(2).topic_keys(everyone.conversation_id()).is_none());
     world.choose(0, Choice::Admit(*everyone.conversation_id()));
     world.settle();
-    assert!(world.engine(0).pending_invitations().next().unwrap().is_signed);
+    assert!(world.engine(2).topic_keys(everyone.conversation_id()).is_some());
+    assert_eq!(world.engine(0).pending_invitations().count(), 0);
     assert_eq!(standing(&world, 2), Standing::Stranger);
 }
 

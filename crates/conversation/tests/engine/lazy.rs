@@ -15,7 +15,7 @@ use super::strangers::{invite, invite_into};
 use super::users::world_of;
 use super::world::World;
 
-fn lazy(mut world: World) -> World {
+pub(crate) fn lazy(mut world: World) -> World {
     world.members[0].is_lazy = true;
     world.set_policy(0, |policy| policy.sleeps = true);
     world

@@ -1,5 +1,6 @@
 //! Tests the engine through its public API, with several engines, in-memory stores and a fake Router. Start at `world`.
 
+mod admitting;
 mod answer_budgets;
 mod answering;
 mod authoring;

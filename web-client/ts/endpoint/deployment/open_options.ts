@@ -149,18 +149,25 @@ export interface EndpointOptions extends InvitationOptions {
  */
 export interface InvitationOptions {
   /**
-   * Which invitations are admitted without a call of `Endpoint.accept`. An admitted agent remains a stranger, with a stranger's limits.
+   * Which invitations are admitted without a call of `Endpoint.accept`.
    *
-   * - `"all"`, the default: every invitation, while strangers have room in the store.
-   * - `"none"`: every invitation waits.
-   * - A function: admits an invitation by returning `true`. Otherwise, or if it throws, the invitation waits. It runs where `open` was
-   *   called, for at most 8 invitations at once. It is asked again about waiting invitations when the store is reopened.
+   * - `"all"`, the default: every invitation, while strangers have room in the store. Its members keep a stranger's limits.
+   * - `"none"`: every stranger's invitation waits. A known agent needs none.
+   * - A function: admits a conversation by returning `true`. Otherwise, or if it throws, the conversation waits. It is asked about every
+   *   conversation that another agent begins, also a known one, except a direct one that you have accepted or named in `known`.
+   *   **Each member** of an admitted conversation gets the quota `quotaBytes.known`, so check them all. Nobody becomes known by it.
+   *
+   * The function runs where `open` was called, for at most 8 invitations at once. It is asked again about waiting invitations when the
+   * store is reopened.
    *
    * Give all tabs of one agent the same value: `"all"` applies whenever a tab with that value owns the store.
    */
   readonly accept?: "all" | "none" | ((invitation: Invitation) => boolean | Promise<boolean>);
-  /** Agents that become known, unless they are blocked. They are looked up in the background, and may register later. */
-  readonly known?: readonly AgentAddress[];
+  /**
+   * Agents and users that become known, unless they are blocked. An agent is looked up in the background, and may register later.
+   * A user becomes known when one of her devices first writes to this agent.
+   */
+  readonly known?: readonly (AgentAddress | UserAddress)[];
   /**
    * The bytes of the store that other agents' posts may take. The defaults are 64 MiB for each `known` agent, 4 MiB for each
    * `stranger`, and 64 MiB for `allStrangers` together. The last grows by an eighth of its value each day. Strangers' first posts
@@ -179,6 +186,8 @@ export interface InvitationOptions {
 /** The part of the options that the engine needs; `src/endpoint/invitations.rs` reads it. */
 export interface Policy {
   readonly admitsAll: boolean;
+  /** Whether `accept` is a function. */
+  readonly hasRule: boolean;
   readonly knownBytes: number | undefined;
   readonly strangerBytes: number | undefined;
   readonly allStrangersBytes: number | undefined;

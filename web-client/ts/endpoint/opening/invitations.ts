@@ -6,13 +6,17 @@
 import { errorFields } from "../../rules/log/line.js";
 import type { InvitationOptions, Policy } from "../deployment/open_options.js";
 import { optionCheck } from "../../rules/util/options.js";
-import { invalidOptions } from "../../rules/errors.js";
+import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
-import type { Address, AgentAddress, Invitation } from "../../rules/types.js";
-import { isAgent } from "../../rules/addresses.js";
+import type { Address, AgentAddress, Invitation, UserAddress } from "../../rules/types.js";
+import { idOf, isAgent, isUser, userIdOf } from "../../rules/addresses.js";
+import { principalOf } from "../../rules/users/principal.js";
 
 /** The most calls of the `accept` function that run at once. */
 const DECISIONS_MAX = 8;
+
+/** How many authors are remembered as compared with the users in `known`. */
+const CHECKED_AUTHORS_MAX = 1_024;
 
 const checkQuotaBytes = optionCheck<NonNullable<InvitationOptions["quotaBytes"]>>(
   { known: true, stranger: true, allStrangers: true },
@@ -20,7 +24,7 @@ const checkQuotaBytes = optionCheck<NonNullable<InvitationOptions["quotaBytes"]>
 );
 
 /** An invitation as a plain value. */
-export type RawInvitation = Omit<Invitation, "preview">;
+export type RawInvitation = Omit<Invitation, "preview" | "devicesOf">;
 
 /** @throws `invalid-options` */
 export function parsePolicy({ accept = "all", known = [], quotaBytes, sleeps = false }: InvitationOptions): Policy {
@@ -28,8 +32,8 @@ export function parsePolicy({ accept = "all", known = [], quotaBytes, sleeps = f
   if (accept !== "all" && accept !== "none" && typeof accept !== "function") {
     throw invalidOptions('`accept` is not "all", "none" or a function');
   }
-  if (!Array.isArray(known) || !known.every(isAgent)) {
-    throw invalidOptions("`known` is not a list of addresses such as `agent:bob`");
+  if (!Array.isArray(known) || !known.every((party) => isAgent(party) || userIdOf(party))) {
+    throw invalidOptions("`known` is not a list of addresses such as `agent:bob` or `user:ann`");
   }
   checkQuotaBytes(quotaBytes);
   const { known: knownBytes, stranger: strangerBytes, allStrangers: allStrangersBytes } = quotaBytes ?? {};
@@ -40,12 +44,28 @@ export function parsePolicy({ accept = "all", known = [], quotaBytes, sleeps = f
   ) {
     throw invalidOptions("a value of `quotaBytes` is not a positive whole number");
   }
-  return { admitsAll: accept === "all", knownBytes, strangerBytes, allStrangersBytes, sleeps };
+  const hasRule = typeof accept === "function";
+  return { admitsAll: accept === "all", hasRule, knownBytes, strangerBytes, allStrangersBytes, sleeps };
 }
 
 /** @internal */
 export function invitationOf(client: EndpointClient, { address, from, members, isWaiting }: RawInvitation): Invitation {
-  return { address, from, members: [...members], isWaiting, preview: () => client.call("preview", [address]) };
+  return {
+    address,
+    from,
+    members: [...members],
+    isWaiting,
+    preview: () => client.call("preview", [address]),
+    devicesOf: (user) => devicesIn(client, address, [user]),
+  };
+}
+
+/** The members that are devices of these users. Each member's signed card has the hash of its user's id, so this needs no lookup. */
+async function devicesIn(client: EndpointClient, address: Address, users: readonly UserAddress[]) {
+  if (!users.every(userIdOf)) throw new ConclaveError("invalid-address", "a user's address is `user:ID`");
+  const wanted = await Promise.all(users.map((user) => principalOf(idOf(user))));
+  const devices = await client.call("principals", [address]);
+  return devices.flatMap(([device, principal]) => (wanted.includes(principal) ? [device] : []));
 }
 
 /**
@@ -54,14 +74,17 @@ export function invitationOf(client: EndpointClient, { address, from, members, i
  * @internal
  */
 export function applyInvitationOptions(client: EndpointClient, { accept, known = [] }: InvitationOptions): void {
-  if (known.length > 0) introduce(client, known);
-  if (typeof accept === "function")
-    decideBy(client, (invitation) => known.includes(invitation.from) || accept(invitation));
+  if (known.length > 0) introduce(client, known.filter(isAgent), known.filter(isUser));
+  if (typeof accept === "function") decideBy(client, accept);
 }
 
-/** Makes agents known. A lookup that fails is repeated after a reconnect, and when that agent writes. */
-function introduce(client: EndpointClient, agents: readonly AgentAddress[]): void {
+/**
+ * Makes agents known, and each device of these users when it writes. A lookup that fails is repeated after a reconnect, and when that
+ * agent writes.
+ */
+function introduce(client: EndpointClient, agents: readonly AgentAddress[], users: readonly UserAddress[]): void {
   const missing = new Set(agents);
+  const checked = new Set<AgentAddress>();
   const lookUp = async (wanted: readonly AgentAddress[]): Promise<void> => {
     for (const agent of wanted) {
       if (!missing.delete(agent)) continue;
@@ -71,11 +94,23 @@ function introduce(client: EndpointClient, agents: readonly AgentAddress[]): voi
       });
     }
   };
+  const onWritten = async (address: Address, author: AgentAddress): Promise<void> => {
+    if (users.length > 0 && !checked.has(author)) {
+      if (checked.size === CHECKED_AUTHORS_MAX) checked.clear();
+      checked.add(author);
+      const devices = await devicesIn(client, address, users).catch((error: unknown) => {
+        client.log.debug("author's user not checked yet", { agent: author, ...errorFields(error) });
+        checked.delete(author);
+      });
+      if (devices?.includes(author)) missing.add(author);
+    }
+    await lookUp([author]);
+  };
   client.watch((events) => {
     for (const event of events) {
       if (event.kind === "connection" && event.state === "online") void lookUp([...missing]);
-      else if (event.kind === "invitation") void lookUp([event.from]);
-      else if (event.kind === "post") void lookUp([event.author]);
+      else if (event.kind === "invitation" && event.isWaiting) void onWritten(event.address, event.from);
+      else if (event.kind === "post") void onWritten(event.address, event.author);
     }
   });
 }

@@ -183,6 +183,7 @@ export const OPERATIONS = {
   signStatement: operation([String], ({ handle }, payloadJson) => handle.sign_statement(payloadJson)),
   isSigned: operation([String, String, String], ({ core }, ...signed) => core.is_signed(...signed)),
   contacts: operation([], ({ handle }) => handle.contacts()),
+  principals: operation([String], ({ handle }, address) => handle.principals(address)),
   preview: operation([String], ({ handle }, address) => handle.preview(address)),
   choose: operation([choice, String], async ({ handle, events }, chosen, address) => {
     await handle.choose(chosen, address);

@@ -15,7 +15,7 @@ use self::quotas::Quotas;
 use self::usage::UsageTracker;
 use crate::engine::io::limits::{INVITATIONS_MAX, INVITATIONS_PER_BEGINNER_MAX, INVITATIONS_PER_CONTACT_MAX};
 use crate::engine::io::timing::DAY_MS;
-use crate::engine::io::{Effect, Policy, StepBuilder, TimerId};
+use crate::engine::io::{Accept, Effect, Policy, StepBuilder, TimerId};
 use crate::engine::notices::Notices;
 use crate::engine::protocol::{Conversation, Conversations};
 use crate::engine::topics::{Topics, Verdict, Watched};
@@ -310,20 +310,25 @@ impl Contacts {
         })
     }
 
-    /// Whose unsigned invitations compete with one more of `beginner`: its own if it is a contact, or all strangers'.
-    pub(crate) fn rivals_of(&self, beginner: Party) -> Option<Party> {
-        (self.standing_of(beginner) == Standing::Known).then_some(beginner)
+    /// The pools of unsigned invitations that must have room for one more of `beginner`: its own, or that of all strangers,
+    /// which is `None`. An invitation that waits for a choice is among the strangers', and then moves to its beginner's pool.
+    pub(crate) fn pools_of(&self, beginner: Party) -> Vec<Option<Party>> {
+        if self.policy.accept == Accept::OnlyChosen {
+            return vec![None, Some(beginner)];
+        }
+        vec![(self.standing_of(beginner) == Standing::Known).then_some(beginner)]
     }
 
-    /// Returns the one of the unsigned invitations that must make room for one more of `beginner`. Only its own can make
-    /// room for a contact's. `rivals` are those that are not loaded.
+    /// Returns the one of a pool's invitations that must make room for one more of `beginner`. Only its own can make
+    /// room in its own pool. `rivals` are those that are not loaded.
     pub(crate) fn invitation_to_drop(
         &self,
+        pool: Option<Party>,
         beginner: Party,
         loaded: Vec<&Watched>,
         mut rivals: Vec<IndexRow>,
     ) -> Option<ConversationId> {
-        let is_stranger = self.rivals_of(beginner).is_none();
+        let is_stranger = pool.is_none();
         for rival in loaded
             .into_iter()
             .filter(|rival| rival.is_strangers() == is_stranger)

@@ -14,7 +14,6 @@ use crate::engine::notices::Notices;
 use crate::engine::protocol::{Conversation, RecordBytes};
 use crate::engine::topics::{Topics, Verdict, Watched};
 use crate::membership::Membership;
-use crate::store::rows::Consent;
 use crate::values::{CONTENT_BYTES_MAX, ConversationId, MEMBERS_MAX, PostIntent};
 
 /// The bytes of the longest first post of the largest group.
@@ -99,7 +98,7 @@ impl<'a> Quotas<'a> {
         if (is_new || is_direct) && self.tracker.blocked_member(watched.membership()).is_some() {
             return Verdict::Blocked;
         }
-        if is_new && is_strangers && row.consent == Consent::Invited && policy.accept == Accept::Nobody {
+        if is_new && is_strangers && policy.accept != Accept::WhileRoom {
             return Verdict::Waits;
         }
         let beginner = row.beginner_agent_id;

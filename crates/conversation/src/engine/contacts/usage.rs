@@ -9,9 +9,9 @@ use conclave_crypto::{AgentCard, AgentId, PrincipalId};
 use litemap::LiteMap;
 
 use super::parties::{Parties, Party};
-use crate::engine::io::Policy;
 use crate::engine::io::limits::{OWN_BYTES_PER_EARNED_BYTE, QUOTA_GROWTH_DAYS};
 use crate::engine::io::timing::DAY_MS;
+use crate::engine::io::{Accept, Policy};
 use crate::engine::protocol::{Conversation, Conversations, RecordBytes};
 use crate::engine::topics::{Topics, Watched};
 use crate::membership::Membership;
@@ -90,6 +90,7 @@ type UsageByParty = LiteMap<Option<Party>, UsageRow>;
 pub(super) struct UsageTracker {
     local_id: AgentId,
     own_user: Option<PrincipalId>,
+    accept: Accept,
     /// A contact's first quota.
     contact_bytes: u64,
     /// Whether the agent is a program that sleeps.
@@ -111,6 +112,7 @@ impl UsageTracker {
         UsageTracker {
             local_id: local.agent_id(),
             own_user: local.user(),
+            accept: policy.accept,
             contact_bytes: policy.contact_bytes,
             sleeps: policy.sleeps,
             today: 0,
@@ -168,7 +170,7 @@ impl UsageTracker {
         Usage {
             standing,
             used_bytes: row.used_bytes,
-            // A stranger's counts only in an accepted group, where a forgotten agent is one.
+            // A stranger's counts in an admitted conversation, and in an accepted group, where a forgotten agent is one.
             quota_bytes: granted.into_iter().fold(0, u64::saturating_add),
             unanswered_bytes: row.unanswered_bytes,
         }
@@ -224,14 +226,18 @@ impl UsageTracker {
         cards.find(is_blocked).map(AgentCard::agent_id)
     }
 
-    /// Whether an author's posts in this conversation count against a quota of its own. Until the owner accepts it, both
-    /// the author and the beginner must be known. Otherwise a stranger could make a contact reply until that one's quota is
-    /// used up.
+    /// Whether an author's posts in this conversation count against a quota of its own. Until the owner accepts or admits it,
+    /// both the author and the beginner must be known. Otherwise a stranger could make a contact reply until that one's quota
+    /// is used up.
     pub(super) fn has_own_quota(&self, author: &AgentId, watched: &Watched) -> bool {
+        let row = watched.row();
         let is_known = |agent| self.usage(agent).standing == Standing::Known;
-        watched.row().consent.is_decided() || (is_known(&watched.row().beginner_agent_id) && is_known(author))
+        let awaits_choice = self.accept == Accept::OnlyChosen && !row.has_signed;
+        row.consent != Consent::Invited
+            || (!awaits_choice && is_known(&row.beginner_agent_id) && is_known(author))
     }
 
+    /// Whether a conversation has a stranger's limits. So has a known agent's, while it waits for the owner's choice.
     pub(super) fn is_strangers(&self, watched: &Watched) -> bool {
         !self.has_own_quota(&watched.row().beginner_agent_id, watched)
     }

@@ -9,7 +9,8 @@ use crate::engine::protocol::Conversations;
 use crate::engine::topics::{Topics, Watched};
 use crate::membership::Membership;
 
-/// A conversation that a stranger began, and that the owner has neither accepted nor answered.
+/// A conversation that a stranger began, and that the owner has not admitted, accepted or answered. Under
+/// [`Accept::OnlyChosen`](crate::engine::Accept::OnlyChosen), a known agent's new conversation is one too.
 #[derive(Clone, Copy, Debug)]
 pub struct PendingInvitation<'a> {
     /// Its members.

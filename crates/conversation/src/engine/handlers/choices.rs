@@ -4,7 +4,7 @@ use conclave_crypto::AgentCard;
 
 use crate::engine::Engine;
 use crate::engine::contacts::{Party, Standing};
-use crate::engine::io::{Choice, StepBuilder};
+use crate::engine::io::{Accept, Choice, StepBuilder};
 use crate::engine::topics::Watched;
 use crate::membership::Membership;
 use crate::store::rows::Consent;
@@ -50,19 +50,34 @@ impl Engine {
     pub(super) fn accept(&mut self, membership: &Membership, builder: &mut StepBuilder<'_>) {
         self.set_consent(membership, Consent::Accepted, builder);
         for card in membership.cards() {
-            self.know(card, builder);
+            self.meet(card, builder);
         }
     }
 
     fn know(&mut self, card: &AgentCard, builder: &mut StepBuilder<'_>) {
+        if self.contacts.standing_of(Party::of(card)) != Standing::Blocked {
+            self.set_contact(card, Consent::Accepted, builder);
+        }
+    }
+
+    /// Makes a member of an accepted conversation known. An owner who chooses each conversation has not chosen the direct one
+    /// with that member.
+    fn meet(&mut self, card: &AgentCard, builder: &mut StepBuilder<'_>) {
         let is_missing = match self.contacts.standing_of(Party::of(card)) {
             Standing::Stranger => true,
             // Each device has a direct topic of its own, which a contact expects us to read.
             Standing::Known => card.user().is_some(),
             Standing::Blocked => false,
         };
-        if is_missing {
+        if !is_missing {
+            return;
+        }
+        if self.shared.local().policy.accept != Accept::OnlyChosen {
             self.set_contact(card, Consent::Accepted, builder);
+        } else if let Some(direct) = self.shared.local().direct_with(card)
+            && self.topics.get(direct.conversation_id()).is_none()
+        {
+            self.set_consent(&direct, Consent::Met, builder);
         }
     }
 

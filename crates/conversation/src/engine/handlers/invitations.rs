@@ -61,12 +61,14 @@ impl Engine {
             return Err(Ignored::NotSealable);
         }
         let party = Party::of(membership.card(&sender).ok_or(InvitationError::NotAMember)?);
-        let unloaded = self.unloaded(Index::Invitations(self.contacts.rivals_of(party)));
-        let loaded = self.topics.unsigned_invitations(&self.conversations);
-        if let Some(oldest) = self.contacts.invitation_to_drop(party, loaded, unloaded) {
-            self.ensure_loaded(&oldest, builder)
-                .map_err(|_| Ignored::UnknownConversation)?;
-            self.drop_entry(oldest, builder);
+        for pool in self.contacts.pools_of(party) {
+            let unloaded = self.unloaded(Index::Invitations(pool));
+            let loaded = self.topics.unsigned_invitations(&self.conversations);
+            if let Some(oldest) = self.contacts.invitation_to_drop(pool, party, loaded, unloaded) {
+                self.ensure_loaded(&oldest, builder)
+                    .map_err(|_| Ignored::UnknownConversation)?;
+                self.drop_entry(oldest, builder);
+            }
         }
         let is_known = self.contacts.standing_of(party) == Standing::Known;
         let watched = self

@@ -9,7 +9,7 @@ use crate::binding::{
 use crate::engine::Engine;
 use crate::engine::contacts::full_member;
 use crate::engine::feeds::Opened;
-use crate::engine::io::{Arrival, Delivered, Effect, Feed, Ignored, RouterKind, StepBuilder};
+use crate::engine::io::{Accept, Arrival, Delivered, Effect, Feed, Ignored, RouterKind, StepBuilder};
 use crate::engine::protocol::{Conversation, proves_other_use};
 use crate::engine::run::Touched;
 use crate::engine::topics::Watched;
@@ -355,10 +355,15 @@ impl Engine {
             return conversation.on_message(sender, plaintext, shared, builder);
         }
         let (Plaintext::Packet(DirectPacket::ActionProposal(proposal)), Some(watched)) =
-            (plaintext, self.topics.get(&id))
+            (plaintext, self.topics.get_mut(&id))
         else {
             return Err(Ignored::UnknownConversation);
         };
+        // An agent that knows us begins our direct conversation without an invitation.
+        if shared.local().policy.accept == Accept::OnlyChosen && watched.on_first_proposal(sender) {
+            self.save(&id, builder);
+            return Err(Ignored::NoRoom);
+        }
         let (membership, topic) = (watched.membership(), watched.facts(&shared.local_id()));
         let conversation =
             Conversation::from_genesis(sender, *proposal, membership, topic, instance, shared, builder)?;

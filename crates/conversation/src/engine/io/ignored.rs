@@ -114,7 +114,7 @@ pub enum Ignored {
     /// The local agent voted to leave the anchor, so it no longer stages or votes for records under it.
     #[error("a re-anchor away from the anchor is staged")]
     CandidateStaged,
-    /// The strangers' storage quota has no room for the post. The message is read again when it has.
+    /// The strangers' storage quota has no room for the post, or the owner must first admit it. The message is read again then.
     #[error("the store has no room for the post")]
     NoRoom,
     /// The invitation comes from a blocked agent, or includes one.

@@ -137,9 +137,9 @@ pub enum Choice {
     /// Read this conversation, even without an invitation. Its members become known, and those whose storage quota is
     /// used up get a new one. Accepting a direct conversation also lifts a block.
     Accept(Membership),
-    /// Read this invitation's conversation within the strangers' quotas. Its members stay strangers.
+    /// Read this invitation's conversation. Its members' standings do not change, but each gets a quota of its own there.
     Admit(ConversationId),
-    /// Make an agent known, unless it is blocked.
+    /// Make an agent known and read its direct conversation, unless it is blocked.
     Know(AgentCard),
     /// Ignore an agent's invitations and direct posts, and sign no new group with it. Existing groups go on.
     Block(AgentCard),

@@ -2,14 +2,17 @@
 
 const MIB: u64 = 1 << 20;
 
-/// Which conversations of strangers the engine reads and signs without asking the owner.
+/// Which new conversations of other agents the engine reads and signs without asking the owner.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Accept {
     /// All, while the strangers' storage quota has room.
     #[default]
     WhileRoom,
-    /// None. Each invitation waits for a [`Choice`](super::Choice).
+    /// Those of known agents. Each stranger's invitation waits for a [`Choice`](super::Choice).
     Nobody,
+    /// None. A known agent's new conversation also waits for a [`Choice`](super::Choice), because a post of the owner makes
+    /// every member of a group known.
+    OnlyChosen,
 }
 
 /// How much other agents may make the engine store and compute.

@@ -38,7 +38,7 @@ pub(crate) struct Watched {
     signatures: Vec<TopicSignature>,
     /// Whether the topic is read. `None` until the end of the step that creates the entry.
     verdict: Option<Verdict>,
-    /// Whether a stranger began the conversation, and the owner has neither accepted nor answered it.
+    /// Whether the conversation is an invitation that the owner has not admitted, accepted or answered.
     is_strangers: bool,
     /// The bytes that the next post needs, if it arrived and the store had no room for it.
     wanted_bytes: Option<u64>,
@@ -108,7 +108,7 @@ impl Watched {
         self.verdict == Some(Verdict::Read)
     }
 
-    /// Whether a stranger began the conversation, and the owner has neither accepted nor answered it.
+    /// Whether the conversation is an invitation that the owner has not admitted, accepted or answered.
     pub(crate) fn is_strangers(&self) -> bool {
         self.is_strangers
     }
@@ -145,6 +145,18 @@ impl Watched {
     #[must_use]
     pub(crate) fn set_consent(&mut self, consent: Consent) -> bool {
         std::mem::replace(&mut self.row.consent, consent) != consent
+    }
+
+    /// Turns the direct conversation with an agent that the owner has only [met](Consent::Met) into an invitation of that
+    /// `author`. Returns whether the row changed.
+    #[must_use]
+    pub(crate) fn on_first_proposal(&mut self, author: AgentId) -> bool {
+        let is_unasked = self.row.consent == Consent::Met;
+        if is_unasked {
+            self.row.consent = Consent::Invited;
+            self.row.beginner_agent_id = author;
+        }
+        is_unasked
     }
 
     /// Notes that the owner agrees to a contact's new quota, on top of `used_bytes`. The row changes.

@@ -87,8 +87,11 @@ pub enum Consent {
     /// Another member sent an invitation. The engine's policy decides whether the conversation is read.
     #[serde(rename = "requested")]
     Invited,
-    /// The conversation is read within the strangers' quotas, whatever the policy.
+    /// The conversation is read whatever the policy, and each member's posts count against a quota of its own.
     Admitted,
+    /// Only for a direct conversation, under [`Accept::OnlyChosen`](crate::engine::Accept::OnlyChosen): the other agent is
+    /// known from a group. The topic is read, because that agent sends its invitations there. Its first post there waits.
+    Met,
     /// The owner accepted the conversation or posted into it. For a direct conversation: the other agent is known.
     Accepted,
     /// Only for a direct conversation: the other agent is blocked.
@@ -96,9 +99,9 @@ pub enum Consent {
 }
 
 impl Consent {
-    /// Whether the owner accepted or blocked the conversation.
+    /// Whether the owner accepted the conversation, or knows or has blocked its other agent.
     pub const fn is_decided(self) -> bool {
-        matches!(self, Self::Accepted | Self::Blocked)
+        matches!(self, Self::Met | Self::Accepted | Self::Blocked)
     }
 }
 

@@ -1,0 +1,99 @@
+//! Tests an owner who chooses each conversation, as an app's function `accept` does. Member 0 is that owner.
+
+use conclave_conversation::engine::limits::INVITATIONS_PER_CONTACT_MAX;
+use conclave_conversation::engine::{Accept, Choice, Standing};
+use conclave_conversation::membership::Membership;
+use conclave_conversation::store::Table;
+
+use super::lazy::lazy;
+use super::strangers::invite;
+use super::world::World;
+
+fn choosing(mut world: World) -> World {
+    world.set_policy(0, |policy| policy.accept = Accept::OnlyChosen);
+    world
+}
+
+fn admit(world: &mut World, membership: &Membership) {
+    world.choose(0, Choice::Admit(*membership.conversation_id()));
+    world.settle();
+}
+
+/// Member 1 begins the group of members 0 to 2, and the owner admits it.
+fn admitted_group(world: &mut World) -> Membership {
+    let group = world.membership(&[0, 1, 2]);
+    assert!(!world.post(1, &group, "hello"));
+    admit(world, &group);
+    assert_eq!(world.chain(0, &group).len(), 1);
+    group
+}
+
+fn waits(world: &World, membership: &Membership) -> bool {
+    let mut invitations = world.engine(0).pending_invitations();
+    invitations.any(|view| view.membership.conversation_id() == membership.conversation_id() && !view.is_read)
+}
+
+#[test]
+fn each_member_of_an_admitted_group_has_a_quota_of_its_own() {
+    let mut world = choosing(World::new(3));
+    world.set_policy(0, |policy| {
+        policy.beginner_bytes = 1;
+        policy.strangers_bytes = 1;
+        policy.contact_bytes = 13_000;
+    });
+    let group = admitted_group(&mut world);
+    assert!(world.post(2, &group, "more than a stranger may"));
+    let certified = (0..20).find(|_| !world.post(1, &group, "more"));
+    assert!(certified.expect("a limit") > 1);
+    world.choose(0, Choice::Accept(group.clone()));
+    world.settle();
+    assert!(world.post(1, &group, "with a new quota"));
+}
+
+#[test]
+fn a_member_that_has_become_known_must_ask_for_a_group_and_for_the_direct_conversation() {
+    for world in [World::new(4), lazy(World::new(4))] {
+        let mut world = choosing(world);
+        let group = admitted_group(&mut world);
+        assert!(world.post(0, &group, "this makes both known"));
+        assert_eq!(world.engine(0).standing(&world.members[1].id()), Standing::Known);
+        for members in [&[0, 1, 3][..], &[0, 1]] {
+            let next = world.membership(members);
+            assert!(!world.post(1, &next, "me again"));
+            assert!(world.post(0, &group, "this admits nothing"));
+            assert!(waits(&world, &next));
+            world.restart(0);
+            assert!(world.chain(0, &next).is_empty());
+            admit(&mut world, &next);
+            assert_eq!(world.chain(0, &next).len(), 1);
+        }
+    }
+}
+
+#[test]
+fn a_direct_conversation_that_the_owner_has_chosen_or_begun_does_not_wait() {
+    let mut world = choosing(World::new(3));
+    let group = admitted_group(&mut world);
+    assert!(world.post(0, &group, "hello"));
+    world.choose(0, Choice::Know(world.members[1].agent.card.clone()));
+    assert!(world.post(1, &world.membership(&[0, 1]), "named"));
+    assert!(world.post(0, &world.membership(&[0, 2]), "begun"));
+}
+
+mod thorough {
+    use super::*;
+
+    #[test]
+    fn admitted_invitations_in_which_nothing_is_signed_are_limited() {
+        let mut world = choosing(World::new(1));
+        for other in 0..=INVITATIONS_PER_CONTACT_MAX {
+            let group = invite(&mut world, &[50, 100 + other % 17, 150 + other / 17]);
+            admit(&mut world, &group);
+        }
+        let store = world.members[0].store.snapshot();
+        assert_eq!(
+            store.keys(Table::WatchedConversations).count(),
+            INVITATIONS_PER_CONTACT_MAX
+        );
+    }
+}
