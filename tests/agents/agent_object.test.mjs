@@ -64,6 +64,23 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * SOON
     assert.equal(readContent(reply.content).context?.after, message.hash, "a reply says what it follows");
   });
 
+  test("at rest has no alarm, keeps its history, and answers the posts that waited when it is started", async (t) => {
+    const rita = await person(t, "rita");
+    const alarm = async () => (await objects.call("rester", "stored")).alarm;
+    await objects.call("rester", "start");
+    await rita.send("agent:rester", "quiet");
+    await objects.call("rester", "rest");
+    assert.equal(await alarm(), null);
+    assert.deepEqual(await objects.call("rester", "texts", "agent:rita"), ["quiet"]);
+    await eventually("the agent to rest again", async () => (await alarm()) === null);
+    await rita.send("agent:rester", "are you there?", { until: "stored" });
+    await eventually("the webhook", async () => (await objects.call("rester", "pendingWebhooks")) > 0);
+    assert.equal(await alarm(), null);
+    await objects.call("rester", "start");
+    await hasText(rita, "rester", "re: are you there?");
+    assert.deepEqual((await objects.call("rester", "log")).errors, []);
+  });
+
   test("leaves memory while it sleeps", async () => {
     await objects.call("evicted", "start");
     // The runtime evicts an object after ten idle seconds. Each look begins them again, so the looks are rare.

@@ -156,6 +156,10 @@ export class Agent extends ApprovalAgent {
     void this.use(() => new Promise(() => {}));
   }
 
+  pendingWebhooks() {
+    return [...this.ctx.storage.kv.list({ prefix: "conclave.news." })].length;
+  }
+
   mend() {
     this.ctx.storage.kv.put("isMended", true);
   }

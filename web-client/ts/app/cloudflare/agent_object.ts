@@ -176,12 +176,28 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   }
 
   /**
-   * Registers the agent's name and its webhook, and returns its address. Safe to repeat.
+   * Registers the agent's name and its webhook, and returns its address. Ends a `rest`. Safe to repeat.
    *
    * @throws the errors of `Endpoint.open` and `Endpoint.enablePush`.
    */
   start(): Promise<AgentAddress> {
+    this.#schedule.endRest();
     return this.#useOpened(({ endpoint, webhook }) => endpoint.enablePush(webhook).then(() => endpoint.address));
+  }
+
+  /**
+   * Puts the agent to rest until the next `start`: neither a post nor its daily maintenance wakes it. Its key and its
+   * histories stay. Posts to it, its own unsent posts and the ends of its approvals wait. A call of `use` still opens it, and it works as
+   * usual until it is idle. Safe to repeat.
+   *
+   * Resolves when the agent has closed, so you can then call `ctx.storage.deleteAll()`. A running call of `use` fails with `closed`.
+   * The agent closes only after a running `onMessage` has returned, so do not await this method there.
+   */
+  async rest(): Promise<void> {
+    const agent = awakeAgents().get(this.ctx.id);
+    this.#schedule.rest(agent !== undefined);
+    agent?.giveWay();
+    await agent?.closed;
   }
 
   /**
@@ -307,7 +323,8 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
       // An agent with a new name (see `formerly`) replaces the old one only when it has opened, so a mistyped name destroys nothing.
       if (this.#lineage.opened(agent, Date.now())) restartMaintenance(storage);
       const upkeep = new Upkeep(storage, endpoint.clock, this.#report);
-      return { endpoint, parts: partsOf(endpoint), webhook: { url, signingKey }, budget, extension, upkeep };
+      const admitsAll = (given.accept ?? "all") === "all";
+      return { endpoint, parts: partsOf(endpoint), webhook: { url, signingKey }, budget, extension, upkeep, admitsAll };
     } catch (thrown) {
       await endpoint.close();
       throw thrown;

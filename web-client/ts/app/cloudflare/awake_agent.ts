@@ -41,7 +41,7 @@ const OFFLINE_WAIT_MS_MAX = 60_000;
 const FIRST_RETRY_MS = 60_000;
 
 /** The reason with which `giveWay` closes the agent. It is no failure. */
-const RELOADED = /* @__PURE__ */ new Error("the Worker's code was reloaded");
+const GAVE_WAY = /* @__PURE__ */ new Error("the Worker's code was reloaded, or the agent was put to rest");
 
 /** What one opening has built. The extension has not started yet. */
 export interface Opened {
@@ -51,6 +51,8 @@ export interface Opened {
   readonly budget: ReplyBudget;
   readonly extension: OpenExtension;
   readonly upkeep: Upkeep;
+  /** Whether the option `accept` is `"all"`. */
+  readonly admitsAll: boolean;
 }
 
 /** An object's endpoint always loads its conversations on demand. */
@@ -64,8 +66,8 @@ export interface App {
 }
 
 /** Ends when the endpoint closes. */
-async function reportLimits(endpoint: Endpoint, app: App): Promise<void> {
-  const reports = new LimitReports();
+async function reportLimits({ endpoint, admitsAll }: Opened, app: App): Promise<void> {
+  const reports = new LimitReports(admitsAll);
   for await (const event of endpoint.events()) {
     const error = reports.take(event, Date.now());
     if (error !== undefined) app.onError(error);
@@ -107,7 +109,7 @@ export class AwakeAgent {
       .then(
         (dueAt) => schedule.closed(dueAt),
         (error: unknown) => {
-          if (error === RELOADED) return schedule.closed(Date.now());
+          if (error === GAVE_WAY) return schedule.closed(Date.now());
           schedule.failed();
           this.#app.onError(error);
         },
@@ -121,9 +123,9 @@ export class AwakeAgent {
     return this.#closing.signal.aborted;
   }
 
-  /** Closes the agent when the app's running handler has ended, so that another instance of its object can open it. */
+  /** Closes the agent when the app's running handler has ended, so that it can rest, or another instance of its object can open it. */
   giveWay(): void {
-    void this.#runExclusive(async () => this.#closing.abort(RELOADED));
+    void this.#runExclusive(async () => this.#closing.abort(GAVE_WAY));
   }
 
   /** Passes the stored webhooks to the endpoint, in the background. */
@@ -195,7 +197,7 @@ export class AwakeAgent {
         .enablePush(webhook)
         .catch((error: unknown) => endpoint.log.debug("webhook not registered", errorFields(error)));
       extension.start();
-      void reportLimits(endpoint, app);
+      void reportLimits(opened, app);
       const server = (this.#server = this.#serverFor(opened, app, closing.signal));
       serving = server.run().then(() => {
         if (!closing.signal.aborted) throw new Error("the app has closed the agent's endpoint");

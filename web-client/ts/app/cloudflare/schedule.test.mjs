@@ -12,9 +12,9 @@ function object(t) {
   t.mock.timers.enable({ apis: ["Date"] });
   const values = new Map();
   let alarmMs;
-  const kv = { get: (key) => values.get(key), put: (key, value) => values.set(key, value) };
+  const kv = Object.assign(values, { put: values.set });
   return (work) => {
-    work(new Schedule({ kv, setAlarm: (atMs) => (alarmMs = atMs) }));
+    work(new Schedule({ kv, setAlarm: (atMs) => (alarmMs = atMs), deleteAlarm: () => (alarmMs = Infinity) }));
     return (alarmMs - Date.now()) / 1_000;
   };
 }
@@ -34,6 +34,17 @@ test("a webhook that comes while the agent closes opens it again at once", (t) =
     schedule.opening(), schedule.webhookArrived(), schedule.closed(Date.now() + 60_000)
   );
   assert.equal(object(t)(webhookArrived), 0);
+});
+
+test("an agent at rest has no alarm, also after a webhook, a call or a failure, until it is started", (t) => {
+  const after = object(t);
+  assert.equal(after(closeFor(60)), 60);
+  for (const work of [(schedule) => schedule.rest(false), (schedule) => schedule.webhookArrived(), closeFor(60), fail])
+    assert.equal(after(work), Infinity);
+  assert.equal(
+    after((schedule) => (schedule.endRest(), closeFor(60)(schedule))),
+    60,
+  );
 });
 
 test("resets delay the next opening only while no work is finished between them", (t) => {

@@ -9,11 +9,13 @@
  * | has closed, and a webhook has come since | now |
  * | has failed | after an exponential backoff |
  * | has closed | when a conversation, maintenance or work of the extension is due; that is within a day |
+ * | has closed or failed, and is at rest | none, until the app starts it again |
  */
 import type { ObjectStorage } from "../../endpoint/index.js";
 import { backoffMs, DAY_MS, HOUR_MS } from "../../rules/util/time.js";
 
 const KEY = "conclave.schedule";
+const RESTING_KEY = "conclave.resting";
 
 /** Exponential backoffs, in milliseconds. An agent that crashes its isolate must not do so every second. */
 const AFTER_RESET = { first: 2_000, longest: HOUR_MS };
@@ -40,7 +42,18 @@ export class Schedule {
   /** A webhook has come while the agent is closing or closed. */
   webhookArrived(): void {
     this.#hasPendingWebhook = true;
-    this.#setAlarm(Date.now());
+    if (!this.#isResting()) this.#setAlarm(Date.now());
+  }
+
+  /** The app has put the agent to rest. If the agent is open, its alarm stays until it has closed. */
+  rest(isOpen: boolean): void {
+    this.#storage.kv.put(RESTING_KEY, true);
+    if (!isOpen) void this.#storage.deleteAlarm();
+  }
+
+  /** The app starts the agent. The opening that follows sets the alarm. */
+  endRest(): void {
+    if (this.#isResting()) this.#storage.kv.delete(RESTING_KEY);
   }
 
   /** The agent begins to wake. That counts as a crash until it closes, fails or proves stable. */
@@ -79,9 +92,14 @@ export class Schedule {
 
   #sleepUntil(failures: number, dueAt: number): void {
     this.#write({ unclosed: 0, failures });
+    if (this.#isResting()) return void this.#storage.deleteAlarm();
     this.#setAlarm(
       this.#hasPendingWebhook ? Date.now() : Math.max(Math.min(dueAt, this.#extensionDueAt()), Date.now()),
     );
+  }
+
+  #isResting(): boolean {
+    return this.#storage.kv.get(RESTING_KEY) !== undefined;
   }
 
   #read(): Stored {

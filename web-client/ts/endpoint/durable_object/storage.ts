@@ -28,4 +28,6 @@ export interface ObjectStorage {
   transactionSync(work: () => void): void;
   /** Replaces the object's one alarm. The write commits with the other writes of its turn. */
   setAlarm(atMs: number): Promise<void>;
+  /** Deletes the alarm, if there is one. */
+  deleteAlarm(): Promise<void>;
 }

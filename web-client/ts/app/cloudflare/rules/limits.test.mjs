@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { LimitReports } from "./limits.ts";
 
 test("each limit is reported once, its end and a short wait are not, and strangers cannot crowd out the agent's own", () => {
-  const reports = new LimitReports();
+  const reports = new LimitReports(true);
   const codeOf = (event) => reports.take({ ...event }, 0)?.code;
   const address = "agent:ann";
   for (const [event, ended] of [
@@ -18,4 +18,9 @@ test("each limit is reported once, its end and a short wait are not, and strange
   const flood = Array.from({ length: 200 }, (_, from) => ({ kind: "invitation", address, from, isWaiting: true }));
   assert.equal(flood.map(codeOf).at(-1), undefined);
   assert.equal(codeOf({ kind: "storage", pressure: "full" }), "quota-exceeded");
+});
+
+test("an invitation that waits for the app's choice is no limit", () => {
+  const invitation = { kind: "invitation", address: "agent:ann", from: "agent:ann", isWaiting: true };
+  assert.equal(new LimitReports(false).take(invitation, 0), undefined);
 });

@@ -30,9 +30,16 @@ function errorOf(event: EndpointEvent, now: number): ConclaveError | undefined {
 /** Reports each limit once. The agent makes a new instance each time it wakes. */
 export class LimitReports {
   readonly #reported = new Set<string>();
+  readonly #admitsAll: boolean;
+
+  /** Only an agent that `admitsAll` lets an invitation wait for lack of room. At any other, it waits for the app's choice. */
+  constructor(admitsAll: boolean) {
+    this.#admitsAll = admitsAll;
+  }
 
   /** Returns the error that an event stands for, unless it was returned before. */
   take(event: EndpointEvent, now: number): ConclaveError | undefined {
+    if (event.kind === "invitation" && !this.#admitsAll) return undefined;
     const error = errorOf(event, now);
     if (error === undefined || this.#reported.has(error.message)) return undefined;
     // A limit of the whole agent must be reported also after a flood of invitations.
