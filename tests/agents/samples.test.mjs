@@ -25,6 +25,7 @@ const PAGES = fs.globSync(["README.md", "docs/*.md", "{web-client,apps/*,example
 /** The folders that blocks are cut from, each with the test that runs it. */
 const EXAMPLES = {
   "apps/cli/init/templates/react": "release/quick_start",
+  "examples/deal-room": "release/deal_room",
   "examples/logins": "release/logins",
   "examples/refund-desk": "release/refund_desk",
   "examples/cloudflare-agent": "agents/agent_object",
@@ -382,7 +383,7 @@ const SCRIPTS = {
 /** Checks that a block is in the file that its fence names. Indentation may differ. */
 function assertCut({ label, code }) {
   const flat = (text) => text.replace(/^ +/gm, "");
-  const files = Object.keys(EXAMPLES).flatMap((folder) => fs.globSync(`${folder}/**/*.{js,ts,tsx}`, { cwd: root }));
+  const files = Object.keys(EXAMPLES).flatMap((folder) => fs.globSync(`${folder}/**/*.{js,jsx,ts,tsx}`, { cwd: root }));
   const isSource = (file) => file.endsWith(`/${label}`) && flat(read(file)).includes(flat(code));
   assert.ok(files.some(isSource), `no example's ${label} has this code:\n${code}`);
 }

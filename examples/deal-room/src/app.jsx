@@ -1,0 +1,49 @@
+// Chooses the page: the sign-in, the form for a new deal, a person's room, or support's record.
+import { ConclaveProvider } from "@conclave/client/react";
+import { useState } from "react";
+import { createRoot } from "react-dom/client";
+import { api } from "./api.js";
+import { Room } from "./room.jsx";
+import { Support } from "./support.jsx";
+
+const id = new URLSearchParams(location.search).get("deal");
+
+/** A stand-in, like the Worker's. */
+function SignIn() {
+  const signIn = (form) => cookieStore.set("user", form.get("user")).then(() => location.reload());
+  return (
+    <form action={signIn}>
+      <h1>Deal room</h1>
+      <label>Your mail address <input name="user" type="email" required /></label>
+      <button>Sign in</button>
+    </form>
+  );
+}
+
+function NewDeal() {
+  const [error, setError] = useState();
+  const open = (form) =>
+    api("POST", "deals", Object.fromEntries(form)).then((deal) => location.assign(`?deal=${deal.id}`), setError);
+  return (
+    <form action={open}>
+      <h1>Open a deal</h1>
+      <label>What is it about? <input name="title" maxLength={100} required /></label>
+      <label>The other person's mail address <input name="partner" type="email" required /></label>
+      <button>Open the deal</button>
+      {error && <p role="alert">{error.message}</p>}
+    </form>
+  );
+}
+
+function Page({ user, isSupport }) {
+  if (!user) return <SignIn />;
+  if (isSupport) return id ? <Support id={id} /> : <p>Open the link of a deal to see its record.</p>;
+  if (!id) return <NewDeal />;
+  return <ConclaveProvider url="/conclave"><Room id={id} user={user} /></ConclaveProvider>;
+}
+
+const root = createRoot(document.querySelector("main"));
+api("GET", "me").then(
+  (me) => root.render(<Page {...me} />),
+  (error) => root.render(<p role="alert">{error.message}</p>),
+);

@@ -1,0 +1,200 @@
+// Runs examples/deal-room on the packed release, in Chromium. One deal goes through a dispute, and support reads what has happened.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { after, before, describe, test } from "node:test";
+import { pathToFileURL } from "node:url";
+import { verify } from "../../target/client-package/dist/verify.js";
+import { launch, watch } from "../support/browser.mjs";
+import { root, tool } from "../support/project.mjs";
+import { finished, UserMachine } from "../support/release.mjs";
+import { SOON_MS, until } from "../support/until.mjs";
+
+const DAY_MS = 86_400_000;
+const ANN = "ann@example.org";
+const BEN = "ben@example.org";
+const SUPPORT = "support@example.org";
+
+/** Gives a dishonest person the library, as the browser's console would. */
+const CONSOLE = `
+  import { Endpoint, withContext } from "@conclave/client";
+  Object.assign(window, { Endpoint, withContext });`;
+
+const eventually = (what, probe) => until(what, probe, 2 * SOON_MS, 250);
+const press = (page, name) => page.getByRole("button", { name, exact: true }).click();
+const postOf = (page, text, status) =>
+  page.locator(`.conclave-post[data-status="${status}"]`, { hasText: text }).waitFor();
+
+async function say(page, text, status = "certified") {
+  await page.getByRole("textbox", { name: "Message" }).fill(text);
+  await press(page, "Send");
+  await postOf(page, text, status);
+}
+
+describe("a dispute in the deal room", () => {
+  const machine = new UserMachine();
+  const errors = [];
+  let app, browser, link, ann, ben, support;
+
+  before(async () => {
+    machine.unpack("conclave", "@conclave/client").link("wrangler").link("react").link("react-dom");
+    fs.cpSync(path.join(root, "examples/deal-room"), machine.folder, { recursive: true });
+    machine.write(".dev.vars", "STAND_IN_LOGIN=local");
+    machine.write("src/api.js", machine.read("src/api.js") + CONSOLE);
+    await finished(machine.spawn([tool("vite"), "build"]));
+    const { startApp } = await import(pathToFileURL(machine.file("node_modules/conclave/testing/index.mjs")));
+    [app, browser] = await Promise.all([startApp({ config: machine.file("wrangler.jsonc") }), launch()]);
+  });
+  after(async () => {
+    await browser?.close();
+    await app?.stop();
+    await machine.stop();
+  });
+
+  /** Signs in with an empty browser. */
+  async function signIn(user, url) {
+    const page = await (await browser.newContext()).newPage();
+    page.setDefaultTimeout(2 * SOON_MS);
+    errors.push(watch(page, user));
+    page.on("dialog", (dialog) => dialog.accept());
+    await page.goto(url);
+    await page.getByLabel("Your mail address").fill(user);
+    await press(page, "Sign in");
+    return page;
+  }
+
+  const dealId = () => new URL(link).searchParams.get("deal");
+  const call = (user, method, target, headers) =>
+    app.fetch(`/api/deals/${dealId()}${target}`, { method, headers: { cookie: `user=${user}`, ...headers } });
+  const mailsTo = (user) => app.logs().filter((line) => line.startsWith(`Mail to ${user}: Your deal`)).length;
+
+  /** Reloads support's page until it has this post, and returns all that it says of the post. */
+  function recordOf(text) {
+    return eventually(`"${text}" in the record`, async () => {
+      await support.reload();
+      await support.getByRole("heading", { level: 1 }).waitFor();
+      return (await support.getByRole("listitem").filter({ hasText: text }).allInnerTexts())[0];
+    });
+  }
+
+  test("the first post causes a mail, and support sees it with its time before it is certified", async () => {
+    ann = await signIn(ANN, app.origin);
+    await ann.getByLabel("What is it about?").fill("A logo for the bakery");
+    await ann.getByLabel("The other person's mail address").fill(BEN);
+    await press(ann, "Open the deal");
+    await ann.getByText("must open the deal once").waitFor();
+    link = ann.url();
+    ben = await signIn(BEN, link);
+    await ben.getByRole("textbox", { name: "Message" }).waitFor();
+    await ben.goto("about:blank");
+
+    await press(ann, "Try again");
+    await say(ann, "A logo by Friday, for 400 EUR?", "sent");
+    await eventually("Ben's mail", () => mailsTo(BEN) === 1);
+    support = await signIn(SUPPORT, link);
+    await support.getByRole("heading", { name: "Record" }).waitFor();
+    const waiting = await recordOf("A logo by Friday");
+    assert.match(waiting, /Not certified/);
+
+    await ben.goto(link);
+    await postOf(ben, "A logo by Friday", "certified");
+    await say(ben, "Yes, by Friday.");
+    const certified = await recordOf("A logo by Friday");
+    assert.doesNotMatch(certified, /Not certified/);
+    assert.equal(/Received .*/.exec(certified)[0], /Received .*/.exec(waiting)[0]);
+  });
+
+  test("a silent party stops no post, and the record does not claim that he got it", async () => {
+    await ben.goto("about:blank");
+    const mails = mailsTo(BEN);
+    await say(ann, "Any news?");
+    await say(ann, "It is Friday. I cancel.");
+    const record = await recordOf("I cancel");
+    assert.match(record, /Nothing shows yet that the browser of ben@example.org got it/);
+    assert.doesNotMatch(record, /Not certified|dates it earlier/);
+    await eventually("Ben's next mail", () => mailsTo(BEN) > mails);
+  });
+
+  test("a backdated delivery stands after the cancellation, with the witness's time", async () => {
+    await press(ann, "Block");
+    await ann.getByText("You have blocked").waitFor();
+    const { current } = await (await call(SUPPORT, "GET", "/record")).json();
+    await ben.goto(app.origin);
+    await ben.evaluate(
+      async ([address, at]) => {
+        const endpoint = await window.Endpoint.open({ url: "/conclave" });
+        await endpoint.send(address, window.withContext("Here is the logo.", { at, after: null }));
+        await endpoint.close();
+      },
+      [current, Date.now() - 2 * DAY_MS],
+    );
+    assert.match(await recordOf("Here is the logo"), /Its author dates it earlier/);
+    assert.deepEqual((await support.locator("li .text").allInnerTexts()).slice(-2), [
+      "It is Friday. I cancel.",
+      "Here is the logo.",
+    ]);
+  });
+
+  test("a block hides nothing: the record shows that the blocker's browser got the post", async () => {
+    await say(ann, "I have blocked you, and got nothing.");
+    await recordOf("I have blocked you");
+    assert.match(await recordOf("Here is the logo"), /The browser of ann@example.org got it/);
+  });
+
+  test("after a cleared browser the deal goes on, both pages show the old conversation as ended, and support has both", async () => {
+    await ben.goto(link);
+    await ann.context().close();
+    ann = await signIn(ANN, link);
+    await press(ann, "Continue here");
+    await say(ann, "I never got a logo.");
+    await postOf(ben, "I never got a logo.", "certified");
+    await ben.getByRole("region", { name: "An ended conversation" }).waitFor();
+    await say(ben, "You did.");
+    for (const page of [ann, ben]) {
+      const ended = page.getByRole("region", { name: "An ended conversation" });
+      await ended.getByText("has ended").waitFor();
+      assert.equal(await ended.getByRole("textbox").count(), 0);
+    }
+    await recordOf("You did.");
+    const [first, second] = await support.getByRole("region").allInnerTexts();
+    assert.match(first, /1 of 2, ended.*Here is the logo/s);
+    assert.match(second, /ann@example.org is in a new or cleared browser.*I never got a logo/s);
+
+    const file = await (await call(ANN, "GET", "/exports/1")).blob();
+    const { verified, posts } = await verify(file, JSON.parse((await file.text()).split("\n")[0]).registryKey);
+    assert.deepEqual([verified, posts.length], [true, 6]);
+  });
+
+  test("the routes check who calls, and no witness has reported an error", async () => {
+    const refused = await Promise.all([
+      call("", "POST", "/visit"),
+      call("eve@example.org", "POST", "/visit"),
+      call("eve@example.org", "GET", "/exports/1"),
+      call(ANN, "GET", "/record"),
+      call(ANN, "POST", "/close"),
+      call(ANN, "DELETE", ""),
+      call(SUPPORT, "DELETE", "", { origin: "https://elsewhere.example" }),
+    ]);
+    assert.deepEqual(
+      refused.map(({ status }) => status),
+      [401, 404, 404, 403, 403, 403, 403],
+    );
+    assert.deepEqual(
+      app.logs().filter((line) => line.includes("agent failed")),
+      [],
+    );
+    assert.deepEqual(errors.flat(), []);
+  });
+
+  test("a closed deal keeps its record, and a deleted one is gone", async () => {
+    await press(support, "Close the deal");
+    await support.getByText("It was closed").waitFor();
+    assert.equal(await support.getByRole("listitem").count(), 8);
+    await ben.reload();
+    await ben.getByText("Support has closed this deal").waitFor();
+    await press(support, "Delete the deal");
+    await support.getByText("There is no such deal").waitFor();
+    assert.equal((await call(ANN, "GET", "/exports/1")).status, 404);
+  });
+});
