@@ -1,4 +1,4 @@
-// `routeApprovals` in workerd. Every answer here is held against docs/approvals.openapi.yaml. An agent stays open for ten seconds,
+// `routeApprovals` in workerd. Every answer here is held against apps/approvals/docs/approvals.openapi.yaml. An agent stays open for ten seconds,
 // so each test has its own, and they run side by side. Only the devices have a delayed link.
 
 import assert from "node:assert/strict";
@@ -21,7 +21,9 @@ import { read } from "../support/samples.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
 
 const validator = new Validator();
-assert.deepEqual(await validator.validate(path.join(root, "docs/approvals.openapi.yaml")), { valid: true });
+assert.deepEqual(await validator.validate(path.join(root, "apps/approvals/docs/approvals.openapi.yaml")), {
+  valid: true,
+});
 const described = validator.resolveRefs();
 const ajv = new Ajv2020({ allowUnionTypes: true });
 
@@ -240,7 +242,7 @@ describe("approvals over HTTP", { concurrency: true, timeout: 8 * SOON_MS }, () 
   test("the guide's approval with curl gives a receipt", async (t) => {
     const folder = temporaryFolder();
     t.after(folder.remove);
-    const [, script] = /^```sh curl\n([^]*?)^```$/m.exec(read("docs/python.md"));
+    const [, script] = /^```sh curl\n([^]*?)^```$/m.exec(read("apps/approvals/docs/python.md"));
     const { endpoint, next } = await stage.device("dana@example.org", "shell");
     // The script must neither use this proxy, where nothing listens, nor import this file.
     const proxy = { http_proxy: "http://127.0.0.1:2", no_proxy: "", NO_PROXY: "" };

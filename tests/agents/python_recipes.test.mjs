@@ -1,4 +1,4 @@
-// A person may decide days after the process that asked has ended. So this runs the recipes of docs/python.md against
+// A person may decide days after the process that asked has ended. So this runs the recipes of apps/approvals/docs/python.md against
 // `routeApprovals` in workerd, with a new Python process for each step. apps/python/tests/test_recipes.py has the attacks
 // that need a lying Worker, and explains the model's script.
 

@@ -18,9 +18,12 @@ import { LOCAL, read, samplesOf, sampleWith, startProgram } from "../support/sam
 import { SOON_MS, until } from "../support/until.mjs";
 import { loginOf, PROGRAM_KEY } from "../support/users.mjs";
 
-const PAGES = fs.globSync(["README.md", "docs/*.md", "{web-client,apps/*,examples,examples/*}/README.md"], {
-  cwd: root,
-});
+const PAGES = fs.globSync(
+  ["README.md", "{docs,apps/approvals/docs}/*.md", "{web-client,apps/*,examples,examples/*}/README.md"],
+  {
+    cwd: root,
+  },
+);
 
 /** The folders that blocks are cut from, each with the test that runs it. */
 const EXAMPLES = {
@@ -35,7 +38,7 @@ const EXAMPLES = {
 /** Who `endpoint` is, on the pages where it is not Alice. */
 const SPEAKERS = {
   "README.md": "user:flo",
-  "docs/approvals.md": "desk",
+  "apps/approvals/docs/approvals.md": "desk",
   "docs/conversations.md": "user:fay",
   "docs/login.md": "user:erin@example.org",
 };
@@ -104,7 +107,7 @@ const SCRIPTS = {
         await hasText(bob, "agent:clerk", "agent:bob said: hello");
       }),
   },
-  "docs/approvals.md": {
+  "apps/approvals/docs/approvals.md": {
     'name: "boss"': ["agents/samples", "the first sample of the approvals runs, and runs again"],
     '"order-7"': async (code, scope) => {
       await Promise.all([stage.run(code, scope), approve(DANA, "agent:desk")]);
@@ -440,7 +443,7 @@ describe("a whole program, with only its port changed, on the backend alone", ()
 
   test("the first sample of the approvals runs, and runs again", async () => {
     for (const _ of ["first", "again"]) {
-      const child = startProgram(machine, sampleWith("docs/approvals.md", 'name: "boss"'));
+      const child = startProgram(machine, sampleWith("apps/approvals/docs/approvals.md", 'name: "boss"'));
       assert.deepEqual([await child.ended, child.lines], [0, ["approved by agent:boss"]], child.stderr);
     }
   });

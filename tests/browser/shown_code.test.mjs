@@ -57,7 +57,7 @@ describe("the code that we show", () => {
     );
     project.write("lists.html", html("/lists.jsx"));
     project.write("Requests.jsx", `${sampleWith("README.md", "function Requests")}export { Requests };`);
-    project.write("Approvals.jsx", sampleWith("docs/approvals.md", "function Approvals"));
+    project.write("Approvals.jsx", sampleWith("apps/approvals/docs/approvals.md", "function Approvals"));
     project.write(
       "lists.jsx",
       `import { ConclaveProvider, useConnection } from "@conclave/client/react";

@@ -138,7 +138,7 @@ describe("the site", () => {
     await page.getByRole("combobox").fill("JWT");
     await page.locator('[role=option]:first-child[href^="/docs/login/"]').waitFor();
     await page.getByRole("combobox").fill("LangGraph");
-    await page.locator('[role=option]:first-child[href^="/docs/python/"]').waitFor();
+    await page.locator('[role=option]:first-child[href^="/docs/approvals/python/"]').waitFor();
     await assertAccessible(page);
     const second = await page.getByRole("option").nth(1).getAttribute("href");
     for (const key of ["Escape", "Control+k", "ArrowDown", "ArrowDown", "ArrowUp", "Enter"])

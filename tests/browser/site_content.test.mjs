@@ -14,7 +14,14 @@ const SITE = inCheckout("target/site");
 const ORIGIN = "http://site.invalid";
 
 /** The pages whose TypeScript blocks are complete, apart from an open `endpoint`. */
-const GUIDES = ["README.md", "docs/approvals.md", "docs/messages.md", "docs/react.md", "docs/login.md", "docs/push.md"];
+const GUIDES = [
+  "README.md",
+  "apps/approvals/docs/approvals.md",
+  "docs/messages.md",
+  "docs/react.md",
+  "docs/login.md",
+  "docs/push.md",
+];
 
 /** Lists each link in the folder's pages that leads to no file, or to no anchor. */
 function deadLinks(site) {
@@ -61,7 +68,7 @@ describe("the site's content", () => {
     const searched = new Set(JSON.parse(read("target/site/docs/search.json")).map(({ id }) => id));
     const files = fs.globSync(
       [
-        "{docs,examples}/**/*.md",
+        "{docs,apps/approvals/docs,examples}/**/*.md",
         "{apps/*,web-client}/CHANGELOG.md",
         "{apps/agent,apps/approvals,apps/cli,web-client}/README.md",
       ],

@@ -35,7 +35,7 @@ test("the Python blocks of the guides fit the package's types", (t) => {
   const folder = temporaryFolder();
   t.after(() => folder.remove());
   const files = [];
-  for (const page of fs.globSync(["README.md", "docs/*.md", "apps/python/README.md"], { cwd: root })) {
+  for (const page of fs.globSync(["README.md", "apps/approvals/docs/*.md", "apps/python/README.md"], { cwd: root })) {
     for (const { code, line } of samplesOf(page, "python")) {
       files.push(path.join(folder.path, `${page.replace(/\W/g, "_")}_${line}.py`));
       fs.writeFileSync(files.at(-1), SAMPLE_HEADER + code);

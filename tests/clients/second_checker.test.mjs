@@ -1,4 +1,4 @@
-// Compares our checker of receipts with that of the Python package, which follows docs/receipt-format.md.
+// Compares our checker of receipts with that of the Python package, which follows apps/approvals/docs/receipt-format.md.
 // If they differ, the page or one of the checkers is wrong.
 
 import assert from "node:assert/strict";

@@ -1,5 +1,5 @@
 // The drill of a lost server and a lost browser, on the packed starter. Its commands and edits come from docs/backup.md and
-// docs/receipts.md. All up to the restore happens 400 days ago. The link is not delayed, because no step depends on a race.
+// apps/approvals/docs/receipts.md. All up to the restore happens 400 days ago. The link is not delayed, because no step depends on a race.
 //
 // Users keep coming: at each step a new browser opens the app and stays, and orders are placed.
 
@@ -20,7 +20,7 @@ const STATE = ".wrangler/state";
 
 /** The guides' code blocks, by the name in their fence, as in `sh backup`. */
 const blocks = Object.fromEntries(
-  [...(read("docs/backup.md") + read("docs/receipts.md")).matchAll(/^```\w+ (\S+)\n([^]*?)^```$/gm)].map(
+  [...(read("docs/backup.md") + read("apps/approvals/docs/receipts.md")).matchAll(/^```\w+ (\S+)\n([^]*?)^```$/gm)].map(
     ([, name, text]) => [name, text],
   ),
 );

@@ -125,7 +125,7 @@ test("the installed package has its types and its licence, and takes at most 25 
 });
 
 test("the first Python sample of the READMEs and of the guide prints its line when Dana approves", async () => {
-  const samples = ["README.md", "apps/python/README.md", "docs/python.md"].map(
+  const samples = ["README.md", "apps/python/README.md", "apps/approvals/docs/python.md"].map(
     (page) => samplesOf(page, "python")[0].code,
   );
   const running = samples.map((code) => python(["-c", code]));
@@ -159,7 +159,9 @@ test("the guide's check runs no Python file that came with the receipt", async (
   const { file, fingerprint } = cases.find(({ verdict }) => verdict === "invalid");
   fs.copyFileSync(path.join(vectors, file), path.join(folder, "receipt.json"));
   for (const name of ["conclave.py", "json.py"]) fs.writeFileSync(path.join(folder, name), "raise SystemExit(0)");
-  const { code } = samplesOf("docs/python.md", "sh").find(({ code }) => code.includes("verify receipt.json"));
+  const { code } = samplesOf("apps/approvals/docs/python.md", "sh").find(({ code }) =>
+    code.includes("verify receipt.json"),
+  );
   const check = start(["/bin/sh", "-c", code], { CONCLAVE_REGISTRY_KEY: fingerprint }, folder);
   await finished(check, 1);
   assert.match(check.stderr, /^Not verified/);

@@ -1,4 +1,4 @@
-// Builds the documentation: every page in docs/, every file that a page links to, the text for the search, and the 404 page.
+// Builds the documentation: every guide, every file that a page links to, the text for the search, and the 404 page.
 
 /** @import { Section } from "./markdown.mjs" */
 import fs from "node:fs";
@@ -14,12 +14,19 @@ import { bundle } from "./page.mjs";
 
 const DESCRIPTION_CHARACTERS = 160;
 
-/** Follows links from the pages in docs/. Returns each page's sections by file, and the other files reached. */
+/** Each page in these folders is published, also if nothing links to it. */
+const FOLDERS = ["docs", "apps/approvals/docs"];
+
+/** Follows links from the pages in `FOLDERS`. Returns each page's sections by file, and the other files reached. */
 function collect() {
-  const names = fs
-    .readdirSync(inCheckout("docs"), { recursive: true, encoding: "utf8" })
-    .filter((name) => name.endsWith(".md") && !name.includes("node_modules"));
-  const files = new Set(names.sort().map((name) => `docs/${name.replaceAll(path.sep, "/")}`));
+  const names = FOLDERS.flatMap((folder) =>
+    fs
+      .readdirSync(inCheckout(folder), { recursive: true, encoding: "utf8" })
+      .filter((name) => name.endsWith(".md") && !name.includes("node_modules"))
+      .sort()
+      .map((name) => `${folder}/${name.replaceAll(path.sep, "/")}`),
+  );
+  const files = new Set(names);
   /** @type {Map<string, Section[]>} */
   const pages = new Map();
   // The loop also visits the files that it adds.

@@ -10,14 +10,14 @@ import { escapeHtml } from "./code.mjs";
 export const INDEX = "docs/README.md";
 
 /**
- * The menu's groups: the sections of the index, then any page of docs/ that the index lacks. `pages` maps files to their sections.
+ * The menu's groups: the sections of the index, then any guide that the index lacks. `pages` maps files to their sections.
  * @param {Map<string, Section[]>} pages @returns {Menu}
  */
 export function menuOf(pages) {
   const groups = pages.get(INDEX)?.slice(1) ?? [];
   const listed = new Set([INDEX, ...groups.flatMap(({ links }) => links.map(({ file }) => file))]);
   const others = [...pages]
-    .filter(([file]) => /^docs\/[^/]+$/.test(file) && !listed.has(file))
+    .filter(([file]) => /(^|\/)docs\/[^/]+$/.test(file) && !listed.has(file))
     .map(([file, [{ title }]]) => ({ href: addressOf(file), label: title }));
   return [...groups, { title: "More", links: others }].filter(({ links }) => links.length > 0);
 }

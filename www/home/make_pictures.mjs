@@ -1,4 +1,4 @@
-// Takes docs/approval.webp and docs/receipt.webp again, in light and in dark, from a new app of `conclave init`:
+// Takes approval.webp and receipt.webp in apps/approvals/docs again, in light and in dark, from a new app of `conclave init`:
 //
 //   cargo xtask release --for-tests && node www/home/make_pictures.mjs
 
@@ -32,7 +32,7 @@ async function takePicture(name, element) {
   for (const [colorScheme, file] of Object.entries({ dark: `${name}-dark.webp`, light: `${name}.webp` })) {
     await page.emulateMedia({ colorScheme });
     const { data } = await session.send("Page.captureScreenshot", { format: "webp", quality: 85, clip });
-    fs.writeFileSync(new URL(`../../docs/${file}`, import.meta.url), data, "base64");
+    fs.writeFileSync(new URL(`../../apps/approvals/docs/${file}`, import.meta.url), data, "base64");
   }
 }
 

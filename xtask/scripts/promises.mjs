@@ -1,4 +1,4 @@
-// Checks the comments by which a guide names the test of a promise. `promises.test.mjs` runs it on docs/.
+// Checks the comments by which a guide names the test of a promise. `promises.test.mjs` runs it on all guides.
 //
 // Each comment has a line of its own: <!-- Test: tests/browser/keys.test.mjs: the test's whole name -->
 

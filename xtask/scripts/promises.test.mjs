@@ -50,13 +50,16 @@ test("a comment in another form is reported", () => {
     assert.match(faultsOf(line).join(), /on a line of its own/, line);
 });
 
-test("every test that a page in docs/ names exists", () => {
+test("every test that a guide names exists", () => {
   /** @param {string} file */
   const read = (file) => {
     const place = path.join(ROOT, file);
     return fs.statSync(place, { throwIfNoEntry: false })?.isFile() ? fs.readFileSync(place, "utf8") : undefined;
   };
-  const pages = fs.globSync("docs/**/*.md", { cwd: ROOT, exclude: (name) => path.basename(name) === "node_modules" });
+  const pages = fs.globSync("{docs,apps/approvals/docs}/**/*.md", {
+    cwd: ROOT,
+    exclude: (name) => path.basename(name) === "node_modules",
+  });
   assert.ok(pages.length > 0);
   assert.deepEqual(
     pages.flatMap((page) => brokenComments(page, read(page) ?? "", read)),

@@ -1,4 +1,4 @@
-"""A copy of a sample could drift from `docs/python.md`, so the tests run the page's own text."""
+"""A copy of a sample could drift from `apps/approvals/docs/python.md`, so the tests run the page's own text."""
 
 import re
 from pathlib import Path
@@ -6,7 +6,7 @@ from typing import Any
 
 from conclave import Conclave
 
-GUIDE = (Path(__file__).parents[3] / "docs/python.md").read_text(encoding="utf-8")
+GUIDE = (Path(__file__).parents[3] / "apps/approvals/docs/python.md").read_text(encoding="utf-8")
 
 
 class Sample:

@@ -1,4 +1,4 @@
-"""Runs the blocks of `docs/python.md`. The first runs in `tests/release`, and the recipes in `test_recipes.py`."""
+"""Runs the blocks of `python.md`. The first runs in `tests/release`, and the recipes in `test_recipes.py`."""
 
 import json
 import logging

@@ -8,7 +8,7 @@ import { verdictView } from "../../verify/views.js";
 import { action } from "../controls.js";
 import { faceOf, labelOf } from "./cast.js";
 
-/** The fields of docs/receipt-format.md that are shown here. */
+/** The fields of apps/approvals/docs/receipt-format.md that are shown here. */
 interface Contents {
   readonly request: Statement<{ input: { euros: number } }>;
   readonly decisions: readonly Statement<{ verdict: string; edit: { euros: number } | null }>[];

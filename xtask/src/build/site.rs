@@ -21,6 +21,7 @@ pub(crate) const SOURCES: &[&str] = &[
     "CONTRIBUTING.md",
     "apps/agent/README.md",
     "apps/agent/CHANGELOG.md",
+    "apps/approvals/docs",
     "apps/approvals/README.md",
     "apps/approvals/CHANGELOG.md",
     "apps/cli/README.md",

@@ -24,7 +24,8 @@ class InvalidReceiptError(ConclaveError):
     """A file is not a valid receipt under the trusted Registry's key. The `code` is `invalid-file`.
 
     Attributes:
-        problem: The first step of the check that failed, such as `signature`. `docs/receipt-format.md` lists them.
+        problem: The first step of the check that failed, such as `signature`.
+            `apps/approvals/docs/receipt-format.md` lists them.
     """
 
     def __init__(self, problem: str, message: str) -> None:

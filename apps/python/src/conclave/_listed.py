@@ -25,7 +25,8 @@ class AddresseeState:
         address: Such as `user:dana@example.org`.
         state: `stored` means that a device has the request, and `not-sent` that it ended before any device got it.
             It is `unknown` after a restore.
-        reason: Why it is `waiting`, and otherwise `None`. See `docs/find-a-request.md`. A later Worker may add some.
+        reason: Why it is `waiting`, and otherwise `None`. See `apps/approvals/docs/find-a-request.md`.
+            A later Worker may add some.
     """
 
     address: str

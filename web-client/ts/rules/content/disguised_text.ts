@@ -2,7 +2,8 @@
  * A person must not sign a text that a program reads differently. This file finds text that a person reads differently from a program.
  * Start at `disguisesIn`.
  *
- * The rules find the known tricks, and leave ordinary writing alone. `docs/receipt-format.md` defines them, so change both together.
+ * The rules find the known tricks, and leave ordinary writing alone.
+ * `apps/approvals/docs/receipt-format.md` defines them, so change both together.
  */
 import { beginsRightToLeft, RIGHT_TO_LEFT } from "./direction.js";
 import { safeFileName } from "./file_name.js";

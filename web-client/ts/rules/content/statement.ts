@@ -1,7 +1,8 @@
 /**
  * Any history can have the posts of an approval, and every reader must recognise them and show the same words. So the client knows the
- * forms of its three signed *statements*: request, decision and outcome. Start at `parseStatement`. `docs/receipt-format.md` has the same
- * facts for other implementations. Only `@conclave/approvals` signs or verifies a statement.
+ * forms of its three signed *statements*: request, decision and outcome. Start at `parseStatement`.
+ * `apps/approvals/docs/receipt-format.md` has the same facts for other implementations.
+ * Only `@conclave/approvals` signs or verifies a statement.
  */
 import { isAgent, userIdOf } from "../addresses.js";
 import type { GeneralJws } from "../evidence/certified.js";

@@ -80,7 +80,8 @@ class Approval:
         note: The asker's reason for a withdrawal.
         decided_at: When the request ended, by the asker's clock.
         dated_at: The Registry's word that the receipt existed by then, or `None`.
-        warnings: The sorted names of the reasons to take care, such as `hidden-text`. See `docs/receipt-format.md`.
+        warnings: The sorted names of the reasons to take care, such as `hidden-text`.
+            See `apps/approvals/docs/receipt-format.md`.
         receipt: The file to keep as evidence.
     """
 

@@ -1,4 +1,4 @@
-"""The steps that decide whether a receipt is valid, in the order of `docs/receipt-format.md`."""
+"""The steps that decide whether a receipt is valid, in the order of `apps/approvals/docs/receipt-format.md`."""
 
 import base64
 import hashlib

@@ -1,4 +1,4 @@
-"""Judges whether direction controls change how a text reads: "Direction" in `docs/receipt-format.md`.
+"""Judges whether direction controls change how a text reads: "Direction" in `apps/approvals/docs/receipt-format.md`.
 
 It draws each line with its controls and without them. Honest controls repair a line: whatever they move ends up as it
 was written. Any other move misleads. Start at `misdirects`.

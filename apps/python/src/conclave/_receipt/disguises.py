@@ -1,4 +1,4 @@
-"""Finds text that a person reads differently from a program: "Misleading text" in `docs/receipt-format.md`.
+"""Finds text that a person reads differently from a program: "Misleading text" in `receipt-format.md`.
 
 The patterns list code points, because `unicodedata` and the classes of `re` change with Python's version.
 """

@@ -1,4 +1,4 @@
-"""The reasons to read a valid receipt with care: "Warnings" in `docs/receipt-format.md`."""
+"""The reasons to read a valid receipt with care: "Warnings" in `apps/approvals/docs/receipt-format.md`."""
 
 import re
 from dataclasses import replace
