@@ -130,7 +130,7 @@ async function reportRush() {
       const turns = [];
       while (turns.length < RUNS) turns.push([await slowestMs(devices.slice(0, 1), 1), await slowestMs(devices, RUSH)]);
       reportTurns(
-        `the slowest of ${RUSH} approvals from ${CALLERS} HTTP callers, over a single approval`,
+        `the slowest of ${RUSH} approvals from ${CALLERS} HTTP callers (baseline: a single approval)`,
         turns,
         "ms",
         3,
@@ -153,7 +153,7 @@ try {
     reportRatio("from the click to the result, on a known device", 2.5, ({ known }) => [TRIP_MS, known.ms]);
     reportRatio("from the click to the result, on a new device", null, ({ one }) => [TRIP_MS, one.ms]);
     reportRatio(
-      `from the click to the result, on a new device with ${MANY} open requests, over one with a single request`,
+      `from the click to the result, on a new device with ${MANY} open requests (baseline: one with a single request)`,
       1.5,
       ({ one, many }) => [one.ms, many.ms],
     );

@@ -101,7 +101,7 @@ async function measure(state, count, isArchived) {
     reportTurns(`the pause, with ${what}`, [[baselineSeconds, pausedMs / 1_000]], "s");
     reportValue(`the clean-up, with ${what}`, cleanUpMs / 1_000, "s");
     reportTurns(
-      `the first shard's size afterwards, over its size with ${what}`,
+      `the first shard's size afterwards (baseline: its size with ${what})`,
       [[before, await megabytes()]],
       "MB",
       0.4,

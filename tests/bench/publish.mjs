@@ -68,7 +68,7 @@ try {
       conclave: { ...on(messages()), inFlight },
     });
   }
-  await compare(`adding ${WELCOMES} members to an XMTP group, over two calls to the baseline`, {
+  await compare(`adding ${WELCOMES} members to an XMTP group (baseline: two calls)`, {
     measure: MEASURES.latency,
     goal: 2.5,
     baseline: { ...bare("two", "pair", row), inFlight: 1 },

@@ -140,7 +140,7 @@ async function measurePosts(deployment, baseline) {
     while (turns.length < TURNS) turns.push(await turn(2 * TURN_MS));
     reportTurns(what, turns, "ms of CPU", 1.8);
     reportTurns(
-      "the backend's work for a post of 4 members by HTTP, over one on WebSockets",
+      "the backend's work for a post of 4 members by HTTP (baseline: one on WebSockets)",
       turns.map((one) => one.slice(1)),
       "ms of CPU",
     );
@@ -170,7 +170,7 @@ async function measureWaking(deployment) {
   }
   for (const member of [author, ...idle]) member.close();
   reportTurns(
-    `a publish that wakes a shard with ${IDLE_STREAMS} idle streams, over one while it is awake`,
+    `a publish that wakes a shard with ${IDLE_STREAMS} idle streams (baseline: one while it is awake)`,
     turns,
     "ms",
     5,

@@ -48,7 +48,7 @@ async function missedAmong(size, browser, machine) {
     turns.push([await returnAfter(0), await returnAfter(MISSED, turns.length === TURNS - 1 && what)]);
   }
   const pairs = turns.map((turn) => turn.map(({ shown }) => shown.ms));
-  reportTurns(`until the newest of ${what} shows, over a start with none missed`, pairs, "ms", 2);
+  reportTurns(`until the newest of ${what} shows (baseline: a start with none missed)`, pairs, "ms", 2);
   const reads = turns.map(([, { read }]) => read);
   reportValue(`until all ${what} show as certified and read`, Math.round(median(reads.map(({ ms }) => ms))), "ms");
   reportValue(

@@ -48,6 +48,6 @@ export async function post(browser, machine) {
     const isLast = turns.length === TURNS - 1;
     turns.push([await bare(isLast), await withViews(isLast)]);
   }
-  const what = `a received post with its view and a list of ${CONVERSATIONS} open, over the bare endpoint`;
+  const what = `a received post with its view and a list of ${CONVERSATIONS} open (baseline: the bare endpoint)`;
   reportTurns(what, turns, "ms of CPU", 1.25);
 }

@@ -85,11 +85,15 @@ export async function start(browser) {
   ]) {
     for (const [index, baseline] of baselines.entries()) {
       const pairs = turns.map(({ short, long }) => [short[index][field], long[field]]);
-      reportTurns(`${what}: ${reader}, over ${baseline}`, pairs, unit, goal);
+      reportTurns(`${what}: ${reader} (baseline: ${baseline})`, pairs, unit, goal);
     }
   }
   const ends = turns.map(({ late, long }) => [late.endedMs, long.endedMs]);
-  reportTurns(`until the start has ended and a post can leave: ${reader}, over a start without early rows`, ends, "ms");
+  reportTurns(
+    `until the start has ended and a post can leave: ${reader} (baseline: a start without early rows)`,
+    ends,
+    "ms",
+  );
   reportValue(`until list and conversation show with \`verifyAll\`: ${reader}`, Math.round(verified.ms), "ms");
 }
 

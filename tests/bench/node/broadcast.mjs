@@ -21,7 +21,7 @@ export async function broadcast(machine) {
   while (turns.length < TURNS)
     turns.push([await cpuMsOfPost(addresses.slice(0, SAMPLE), 1), await cpuMsOfPost(addresses, CONTACTS)]);
   reportTurns(
-    `a post when sending to ${CONTACTS} contacts at once, over sending to one at a time`,
+    `a post when sending to ${CONTACTS} contacts at once (baseline: sending to one at a time)`,
     turns,
     "ms of CPU",
     1.2,

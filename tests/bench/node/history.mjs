@@ -70,8 +70,8 @@ export async function history(machine) {
     const what = `a start with ${POSTS.toLocaleString("en")} posts`;
     reportValue(what, median(turns.map(({ ordinary }) => ordinary.seconds)), "s");
     const cpu = turns.map(({ signatureMs, empty, full }) => [signatureMs, (full.cpuMs - empty.cpuMs) / POSTS]);
-    reportTurns("a start with `verifyAll`: each stored post, over one signature check", cpu, "ms of CPU", 3);
+    reportTurns("a start with `verifyAll`: each stored post (baseline: one signature check)", cpu, "ms of CPU", 3);
     const memory = turns.map(({ empty, ordinary, full }) => Math.max(ordinary.mib, full.mib) / empty.mib);
-    check(`peak memory of ${what}, over a start with none`, median(memory), "times", 1.5);
+    check(`peak memory of ${what} (baseline: a start with none)`, median(memory), "times", 1.5);
   });
 }

@@ -30,7 +30,7 @@ export async function missed(machine) {
     turns.push([presentMs / PRESENT_POSTS, ((await returnAfter(POSTS)) - startMs) / POSTS]);
   }
   reportTurns(
-    `catching up on one of ${POSTS} missed posts, over receiving it live, 4 members`,
+    `catching up on one of ${POSTS} missed posts among 4 members (baseline: receiving it live)`,
     turns,
     "ms of CPU",
     0.3,

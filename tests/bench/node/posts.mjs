@@ -22,7 +22,7 @@ export async function posts(machine) {
         turns.push([postMs(members, count), cpuMs / count / members]);
       }
       reportTurns(
-        `a member's work for a post, over the bare cryptography, ${members} members`,
+        `a member's work for a post among ${members} (baseline: the bare cryptography)`,
         turns,
         "ms of CPU",
         goal,

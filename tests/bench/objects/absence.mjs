@@ -40,8 +40,8 @@ export async function measure(stage, scaled) {
     const times = {};
     for (const user of ["cem", "dana", "ben"]) times[user] = await timeReturn(stage, `${user}-${run}`);
     const what = "until a request shows after a long absence";
-    reportTurns(`${what}, over a new device`, [[times.dana, times.ben]], "ms", 2);
-    reportTurns(`${what}, over a device that missed only that request`, [[times.cem, times.ben]], "ms", 2);
+    reportTurns(`${what} (baseline: a new device)`, [[times.dana, times.ben]], "ms", 2);
+    reportTurns(`${what} (baseline: a device that missed only that request)`, [[times.cem, times.ben]], "ms", 2);
   });
 }
 

@@ -85,7 +85,7 @@ export async function measure(stage, scaled) {
     costs.push(await stage.cost(agent, async () => (await approvals(device).next()).approve(), { pausesProbe: true }));
   const [young, large, longest] = costs;
   const size = `${counted(users)} users and ${counted(users * APPROVALS_EACH)} approvals`;
-  const wake = `a wake for one decision, with ${size}, over a new agent's`;
+  const wake = `a wake for one decision, with ${size} (baseline: a new agent's)`;
   reportTurns(wake, [[young.cpuMs, large.cpuMs]], "ms of CPU", 2);
   for (const [name, field, goal] of CHECKS) check(`${name} of ${wake}`, large[field] / young[field], "times", goal);
   const history = `a wake for a user with ${counted(longCount)} earlier approvals`;
