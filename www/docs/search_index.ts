@@ -39,7 +39,7 @@ const GUIDE_WORDS: readonly (readonly [RegExp, string])[] = [
   [/^(encryption|end[ -]to[ -]end|e2ee)$/i, "can the server read it"],
   [/^notifications?$/i, "notify a person"],
   [/^e-?mails?$/i, "send mail"],
-  [/^verify$/i, "check a receipt"],
+  [/^verify$/i, "check a file"],
   [/^(price|pricing)$/i, "cost"],
   [/^docker$/i, "container"],
   [/^gdpr$/i, "erase"],
