@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import { before, describe, test } from "node:test";
-import { assertAccessible } from "../support/accessibility.mjs";
+import { assertAccessible, assertAccessibleInBothThemes } from "../support/accessibility.mjs";
 import { demoOf } from "../support/demo.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
@@ -38,24 +38,26 @@ describe("the demo", () => {
     const { page } = bob;
     const circles = page.getByRole("img", { name: `Signed by You and ${alice.name}` });
     const counts = [await circles.count()];
-    for (const control of ["proof-summary", "proof-summary", "show-signatures", "show-signatures"]) {
-      await page.getByTestId(control).first().click();
+    const ofOne = page.locator(".conclave-receipt").first();
+    const ofAll = page.getByTestId("show-signatures");
+    for (const control of [ofOne, ofOne, ofAll, ofAll]) {
+      await control.click();
       counts.push(await circles.count());
     }
     assert.deepEqual(counts, [0, 1, 0, texts.length, 0]);
   });
 
   test("an open post shows its hashes and signers, and verifies in the browser", async () => {
-    const post = bob.page.getByTestId("post").first();
-    await post.getByTestId("proof-summary").click();
+    const post = bob.page.locator(".conclave-post").first();
+    await post.locator(".conclave-receipt").click();
     assert.match(await post.getByTestId("record-hash").textContent(), /^rch_[A-Za-z0-9_-]{43}$/);
     assert.equal(await post.getByTestId("action-signers").locator("dt").count(), 2);
     assert.equal(await post.getByTestId("durability-signers").locator("dt").count(), 2);
     await post.getByTestId("verify").click();
     await post.getByTestId("verdict").waitFor();
     assert.equal(await post.getByTestId("verdict").getAttribute("data-valid"), "true");
-    const own = alice.page.getByTestId("post").first();
-    await own.getByTestId("proof-summary").click();
+    const own = alice.page.locator(".conclave-post").first();
+    await own.locator(".conclave-receipt").click();
     assert.equal(
       await own.getByTestId("record-hash").textContent(),
       await post.getByTestId("record-hash").textContent(),
@@ -90,7 +92,7 @@ describe("the demo", () => {
   });
 
   test("the Enter that ends an input method's composition sends nothing", async () => {
-    const input = alice.page.getByTestId("post-input");
+    const input = alice.field;
     await input.fill("日本");
     await input.dispatchEvent("keydown", { key: "Enter", isComposing: true });
     // Safari fires the events in this order.
@@ -101,6 +103,31 @@ describe("the demo", () => {
     await input.press("Enter");
     await bob.holds(grownBy("日本語"));
     await alice.holds(texts);
+  });
+
+  test("a click on Send in the middle of a composition sends its word once", async () => {
+    const session = await alice.page.context().newCDPSession(alice.page);
+    await alice.field.fill("안녕");
+    await session.send("Input.imeSetComposition", { text: "하", selectionStart: 1, selectionEnd: 1 });
+    const hasEnded = alice.field.evaluate(
+      (field) => new Promise((end) => field.addEventListener("compositionend", () => end())),
+    );
+    await alice.sendButton.click();
+    await hasEnded;
+    assert.equal(await alice.field.inputValue(), "");
+    await bob.holds(grownBy("안녕하"));
+  });
+
+  test("25,000 characters are sent once on a double click, or stay in the field if they are too many bytes", async () => {
+    await alice.field.fill("語".repeat(25_000));
+    await alice.field.press("Enter");
+    assert.match(await alice.alert(), /too long for one post/);
+    assert.equal((await alice.field.inputValue()).length, 25_000);
+    const text = "word.".repeat(5_000);
+    await alice.field.fill(text);
+    await alice.sendButton.dblclick();
+    await alice.say("after the long one");
+    await bob.holds(grownBy(text, "after the long one"));
   });
 
   test("a file is sent with a text, shows its progress, and is downloaded only when asked", async () => {
@@ -118,22 +145,23 @@ describe("the demo", () => {
     const downloads = [];
     bob.page.on("request", (request) => isTransfer(request) && downloads.push(request));
 
-    const attached = alice.page.getByTestId("attachments");
-    await alice.page.getByTestId("file-input").setInputFiles(file);
+    const attached = alice.page.locator(".conclave-tray");
+    await alice.page.locator(".conclave-field [type=file]").setInputFiles(file);
     await alice.say("the quote");
-    await attached.getByRole("progressbar").waitFor();
+    await attached.getByRole("button", { name: "Cancel" }).click({ trial: true });
+    assert.equal(await attached.getByRole("progressbar").count(), 1);
     await assertAccessible(alice.page);
     await attached.getByRole("button", { name: "Cancel" }).click();
     await attached.getByRole("button", { name: "Remove" }).waitFor();
-    assert.equal(await alice.page.getByTestId("post-input").inputValue(), "the quote", "cancelling keeps the draft");
-    await alice.page.getByTestId("post-submit").click();
+    assert.equal(await alice.field.inputValue(), "the quote", "cancelling keeps the draft");
+    await alice.sendButton.click();
     releaseUpload();
     await bob.holds(grownBy("the quote"));
     await alice.holds(texts);
     await attached.waitFor({ state: "hidden" });
 
-    const card = bob.page.getByTestId("file");
-    assert.equal(await card.textContent(), "quote⟨U+202E⟩fdp.txt300.0 kBDownload");
+    const card = bob.page.locator(".conclave-attachment");
+    assert.equal(await card.textContent(), "quote⟨U+202E⟩fdp.txt300 kBDownload");
     assert.equal(downloads.length, 0);
     await card.getByRole("button", { name: "Download" }).click();
     await card.getByRole("progressbar").waitFor();
@@ -145,16 +173,39 @@ describe("the demo", () => {
 
   test("a file can be removed before it is sent, and can be sent without a text", async () => {
     const attach = (name) =>
-      alice.page.getByTestId("file-input").setInputFiles({ name, mimeType: "text/plain", buffer: Buffer.from(name) });
+      alice.page
+        .locator(".conclave-field [type=file]")
+        .setInputFiles({ name, mimeType: "text/plain", buffer: Buffer.from(name) });
     await attach("wrong.txt");
     await alice.page.getByRole("button", { name: "Remove wrong.txt" }).click();
     await alice.say("no file");
     await bob.holds(grownBy("no file"));
     await attach("alone.txt");
-    await alice.page.getByTestId("post-submit").click();
+    await alice.sendButton.click();
     await bob.holds(grownBy(""));
     await alice.holds(texts);
-    assert.deepEqual((await bob.page.getByTestId("file-name").allTextContents()).slice(1), ["alone.txt"]);
+    assert.deepEqual((await bob.page.locator(".conclave-attachment bdi").allTextContents()).slice(1), ["alone.txt"]);
+  });
+
+  test("offline, a text with a file is kept beside the next draft, and is sent once when asked again", async () => {
+    const { page } = alice;
+    const file = { name: "offline.txt", mimeType: "text/plain", buffer: Buffer.from("offline") };
+    await page.context().setOffline(true);
+    await page.locator(".conclave-field [type=file]").setInputFiles(file);
+    await alice.say("with a file");
+    await alice.field.fill("the next draft");
+    assert.match(await alice.alert(), /^Not sent\. The server cannot be reached/);
+    assert.match(await page.locator(".conclave-unsent").textContent(), /^with a fileoffline\.txt/);
+    await assertAccessibleInBothThemes(page);
+
+    const question = page.waitForEvent("dialog");
+    await page.evaluate(() => void setTimeout(() => location.reload()));
+    await (await question).dismiss();
+    await page.context().setOffline(false);
+    await page.getByRole("button", { name: "Try again" }).dblclick();
+    await alice.holds(grownBy("with a file"));
+    await alice.field.press("Enter");
+    await bob.holds(grownBy("the next draft"));
   });
 
   test("16,000 combining marks are shortened, and clipped to their post", async () => {
@@ -164,7 +215,7 @@ describe("the demo", () => {
     // Comparing pixels would prove nothing on a machine whose fonts do not stack marks.
     assert.equal(
       await bob.page
-        .getByTestId("post-text")
+        .locator(".conclave-post-text")
         .last()
         .evaluate((text) => getComputedStyle(text).overflow),
       "hidden",

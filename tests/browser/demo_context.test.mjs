@@ -26,7 +26,7 @@ describe("a post in the demo", () => {
     const mallory = await Endpoint.open({ url: suite.deployment.url, name: "mallory", store });
     t.after(() => mallory.close());
     const address = `agent:${bob.name}`;
-    const input = bob.page.getByTestId("post-input");
+    const input = bob.field;
     const texts = [];
     const arrives = (text) => bob.holds([...texts, text]).then(() => texts.push(text));
     const post = (text) => mallory.send(address, text).then(() => arrives(text));
@@ -71,7 +71,7 @@ describe("a post in the demo", () => {
     await ann.send("agent:reader", "without a time");
     await bob.holds(["now", "long ago", "without a time"]);
 
-    const times = bob.page.getByTestId("post-time");
+    const times = bob.page.locator(".conclave-time");
     const [own] = (await ann.history("agent:reader")).entries;
     const { at } = own.content.at(-1).value;
     assert.equal(await times.nth(0).getAttribute("datetime"), new Date(at).toISOString());

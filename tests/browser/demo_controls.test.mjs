@@ -38,7 +38,7 @@ describe("the demo's controls", () => {
     const bob = await registerAgent(suite.deployment.url, named("bob"));
     const isRefused = async (message) => {
       await alice.page.getByRole("alert").filter({ hasText: message }).waitFor();
-      assert.equal(await alice.page.getByTestId("post-input").count(), 0);
+      assert.equal(await alice.field.count(), 0);
     };
     for (const [text, message] of [
       ["Hello Bob, is this certified?", '"Hello Bob" is not a name. A name has 3 to 32'],
@@ -72,7 +72,7 @@ describe("the demo's controls", () => {
       const { top, bottom } = element.getBoundingClientRect();
       return top >= 0 && bottom <= window.innerHeight;
     };
-    assert.equal(await bob.page.getByTestId("post-submit").evaluate(isInView), true);
+    assert.equal(await bob.sendButton.evaluate(isInView), true);
     const showsLastPost = ({ name, page }) =>
       until(`${name} to see the last post`, () =>
         page
@@ -82,13 +82,8 @@ describe("the demo's controls", () => {
     await showsLastPost(bob);
     await alice.page.getByRole("button", { name: "1 new post" }).click();
     await showsLastPost(alice);
-    await bob.say("x".repeat(32_769));
+    await bob.field.fill("x".repeat(32_769));
     await bob.alert();
-    assert.equal(
-      (await bob.page.getByTestId("post-input").inputValue()).length,
-      32_769,
-      "a refused text goes back into the field",
-    );
     assert.equal(await bob.page.getByRole("alert").evaluate(isInView), true);
   });
 
@@ -103,14 +98,17 @@ describe("the demo's controls", () => {
     await alice.holds(["first", ...texts]);
     await alice.reload();
     await alice.holds(texts);
-    const older = alice.page.getByTestId("older");
+    const older = alice.page.getByRole("button", { name: "Show older posts" });
     const oldest = alice.page.getByText("post 0", { exact: true });
     await older.scrollIntoViewIfNeeded();
     const { y } = await oldest.boundingBox();
     await older.click();
     await alice.holds(["first", ...texts]);
     assert.ok(Math.abs((await oldest.boundingBox()).y - y) < 2);
-    assert.deepEqual([await older.isVisible(), await alice.page.getByTestId("jump").isVisible()], [false, false]);
+    assert.deepEqual(
+      [await older.isVisible(), await alice.page.getByRole("button", { name: "new post" }).isVisible()],
+      [false, false],
+    );
   });
 
   test("the alert of a full storage goes when there is room again", async () => {

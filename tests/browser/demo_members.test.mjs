@@ -12,11 +12,12 @@ describe("the demo with many agents", () => {
 
   test("a stranger's conversation is an invitation that can be blocked or accepted", async () => {
     const [alice, bob] = await pair();
-    const invitations = bob.page.getByTestId("invitations");
-    const choose = (name) => invitations.getByRole("button", { name, exact: true }).click();
+    const notices = bob.page.locator(".conclave-notices");
+    const choose = (name) => notices.getByRole("button", { name, exact: true }).click();
     await choose("Block");
-    await invitations.getByText(`${alice.name} is blocked.`).waitFor();
-    await bob.page.locator("#list-pane:focus").waitFor();
+    await notices.getByText("You have blocked this member.").waitFor();
+    await bob.page.locator('[role="log"]:focus').waitFor();
+    assert.equal(await bob.field.count(), 0);
     await alice.say("second");
     await choose("Unblock");
     await bob.holds(["first", "second"]);
@@ -24,9 +25,11 @@ describe("the demo with many agents", () => {
     const carol = await agent("carol");
     await carol.talkTo(bob.name);
     await carol.say("hello");
-    await invitations.getByText(`${carol.name} wants to talk.`).waitFor();
+    const line = bob.page.locator(".conclave-line", { hasText: carol.name });
+    await line.getByText("Invitation").click();
+    await notices.getByText(`${carol.name} wants to talk.`).waitFor();
     await choose("Accept");
-    await invitations.waitFor({ state: "hidden" });
+    await line.getByText("Invitation").waitFor({ state: "hidden" });
     await bob.holds(["hello"]);
   });
 

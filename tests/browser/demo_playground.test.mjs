@@ -33,8 +33,8 @@ describe("the demo's playground", () => {
   const byId = (id) => page.getByTestId(id);
   const click = (id) => byId(id).click();
   const shows = (id, hasText) => byId(id).filter({ hasText }).last().waitFor();
-  const post = (hasText) => byId("post").filter({ hasText });
-  const certified = (text) => post(text).and(page.locator('[data-stage="certified"]')).waitFor();
+  const post = (hasText) => page.locator(".conclave-post").filter({ hasText });
+  const certified = (text) => post(text).and(page.locator('[data-status="certified"]')).waitFor();
   const receipt = (text, name) => post(text).getByRole("img", { name, exact: true }).waitFor();
   const everybodyHasAll = async () => {
     const { length } = await guest.posts();
@@ -42,7 +42,11 @@ describe("the demo's playground", () => {
   };
 
   test("one click opens a room with labelled members, and the agent verifies its own history", async () => {
-    assert.deepEqual(await byId("post-author").allTextContents(), ["Ada scripted", "Ben scripted", "Tally agent"]);
+    assert.deepEqual(await page.locator(".conclave-author").allTextContents(), [
+      "Ada scripted",
+      "Ben scripted",
+      "Tally agent",
+    ]);
     await receipt("Welcome!", "Signed by You, Ada, Ben and Tally");
     await page.getByRole("button", { name: "Tally, check", exact: true }).click();
     await certified(/I checked 4 posts and \d+ signatures/);
@@ -60,7 +64,7 @@ describe("the demo's playground", () => {
     await shows("explanation", "2 of 4");
     await guest.say("with two");
     await receipt("with two", "Signed by You and Tally");
-    assert.equal(await post("with two").getByTestId("outcome").textContent(), "Needs 1 more");
+    assert.equal(await post("with two").locator(".conclave-outcome").textContent(), "Needs 1 more");
     await assertAccessibleInBothThemes(page);
     await click("end-experiment");
     await certified("with two");
@@ -71,7 +75,7 @@ describe("the demo's playground", () => {
   test("the posts of a friend who wrote and left are shown, and are certified when he returns", async () => {
     await click("write-unseen");
     await shows("remark", "Ben wrote while you were offline");
-    await post("Ring twice").getByTestId("outcome").filter({ hasText: "Sent, not certified" }).waitFor();
+    await post("Ring twice").locator(".conclave-outcome").filter({ hasText: "Sent, not certified" }).waitFor();
     await shows("member-ben", "away");
     await click("end-experiment");
     await certified("Ring twice");
@@ -85,8 +89,8 @@ describe("the demo's playground", () => {
     await receipt("over a cut link", "Stored by nobody yet");
     await click("end-experiment");
     await certified("over a cut link");
-    const story = await byId("posts").locator("> li").allTextContents();
-    assert.match(story.slice(-3).join("|"), /^You cut the link.*\|.*over a cut link.*\|The link is back\.$/);
+    const story = await page.getByRole("log").locator("ol > li").allTextContents();
+    assert.match(story.slice(-3).join("|"), /You cut the link[^|]*\|.*over a cut link.*\|The link is back\.$/);
     await everybodyHasAll();
   });
 
@@ -95,13 +99,13 @@ describe("the demo's playground", () => {
     const { port } = new URL(suite.deployment.url);
     for (const { pid } of suite.deployment.runtimes()) process.kill(pid, "SIGKILL");
     await suite.deployment.stop();
-    await shows("conversation-note", "The server cannot be reached");
+    await page.locator(".conclave-notice", { hasText: "The server cannot be reached" }).waitFor();
     await guest.say("to a dead server");
     await receipt("to a dead server", "Stored by nobody yet");
     suite.deployment = await Deployment.start({ ...options, port });
     await certified("to a dead server");
     await everybodyHasAll();
-    await byId("conversation-note").waitFor({ state: "hidden" });
+    await page.locator(".conclave-notice").waitFor({ state: "hidden" });
     assert.equal(await byId("dismiss").count(), 0);
   });
 
@@ -169,15 +173,17 @@ describe("the demo's playground", () => {
   });
 
   test("the history can be downloaded, and leads to the page that checks it", async () => {
-    await click("export");
-    const [download] = await Promise.all([page.waitForEvent("download"), click("save-export")]);
+    await page.getByRole("button", { name: "Export" }).click();
+    const follow = (name) => page.getByRole("link", { name }).click();
+    const [download] = await Promise.all([page.waitForEvent("download"), follow("Save the file")]);
     const file = fs.readFileSync(await download.path(), "utf8");
     assert.match(file, /lights included/);
     assert.doesNotMatch(file, /pay 1,000/);
-    const [checker] = await Promise.all([page.context().waitForEvent("page"), click("check-export")]);
+    const [checker] = await Promise.all([page.context().waitForEvent("page"), follow("Check it")]);
     await checker.locator('[data-testid="verdict"][data-verdict="intact"]').waitFor();
     await checker.getByTestId("post").filter({ hasText: "lights included" }).waitFor();
     await checker.close();
+    await page.getByRole("button", { name: "Close" }).click();
   });
 
   test("the last post's proof and the safety numbers come into view when they open", async () => {
@@ -186,17 +192,17 @@ describe("the demo's playground", () => {
       return target.contains(document.elementFromPoint(x + width / 2, y + height / 2));
     };
     for (const [summary, content] of [
-      ["proof-summary", "verify"],
-      ["safety-summary", "safety-number"],
+      [page.locator(".conclave-receipt"), "verify"],
+      [byId("safety-summary"), "safety-number"],
     ]) {
-      await byId(summary).last().click();
+      await summary.last().click();
       await until(`${content} to be in view`, () => byId(content).first().evaluate(isUncovered));
-      await byId(summary).last().click();
+      await summary.last().click();
     }
   });
 
   test("Tab passes the posts in one step, arrows go through them, and verifying keeps the focus", async () => {
-    const receipts = byId("proof-summary");
+    const receipts = page.locator(".conclave-receipt");
     const hasFocus = (target) => target.and(page.locator(":focus")).waitFor();
     await page.getByRole("log").press("Tab");
     await hasFocus(receipts.last());
@@ -213,7 +219,7 @@ describe("the demo's playground", () => {
   test("a phone shows one pane at a time, and the keyboard's focus follows", async (context) => {
     await page.setViewportSize(PHONE);
     context.after(() => page.setViewportSize(WIDE));
-    await byId("proof-summary").last().press("Enter");
+    await page.locator(".conclave-receipt").last().press("Enter");
     await byId("verify").last().waitFor();
     await click("to-details");
     await page.keyboard.press("Escape");
@@ -224,11 +230,11 @@ describe("the demo's playground", () => {
       assert.equal(await page.locator('[id$="-pane"]:visible').count(), 1);
       await assertAccessibleInBothThemes(page);
     }
-    await byId("conversation-item").press("Enter");
+    await page.locator(".conclave-line").press("Enter");
   });
 
   test("a second window joins by the link; its post is marked as unread, and a draft is kept", async () => {
-    await byId("post-input").fill("a draft");
+    await guest.field.fill("a draft");
     const [second] = await Promise.all([page.context().waitForEvent("page"), click("second-window")]);
     const friend = new AgentWindow(second, "friend");
     await second.getByTestId("enter").click();
@@ -238,13 +244,13 @@ describe("the demo's playground", () => {
     await second.getByTestId("name-submit").click();
     await friend.say("may I join?");
     await friend.holds(["may I join?"]);
-    await byId("conversation-item").filter({ hasText: "1 unread" }).click();
-    await byId("unread-mark").waitFor();
+    await page.locator(".conclave-line").filter({ hasText: "1 unread" }).click();
+    await page.locator(".conclave-first-new").waitFor();
     await byId("show-signatures").check();
     await receipt("may I join?", "Signed by You, Ada, Ben, friend and Tally");
-    assert.match(await byId("conversation-item").first().textContent(), /may I join\?/, "the newest is first");
-    await byId("conversation-item").filter({ hasNotText: "may I join?" }).click();
-    assert.equal(await byId("post-input").inputValue(), "a draft");
+    assert.match(await page.locator(".conclave-line").first().textContent(), /may I join\?/, "the newest is first");
+    await page.locator(".conclave-line").filter({ hasNotText: "may I join?" }).click();
+    assert.equal(await guest.field.inputValue(), "a draft");
     await second.close();
   });
 

@@ -91,7 +91,7 @@ describe("the keys of agents", () => {
     await alice.close();
     const demo = await AgentWindow.open(alice.context(), suite.deployment.url, "lied-a");
     await demo.join(address);
-    await demo.page.getByTestId("conversation-note").filter({ hasText: "lied-b has shown another key" }).waitFor();
+    await demo.page.locator(".conclave-notice").filter({ hasText: "lied-b has shown another key" }).waitFor();
   });
 
   test("the wrapping key cannot be exported, and a copy of the rows alone does not open", async () => {

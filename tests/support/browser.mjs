@@ -161,10 +161,18 @@ export class AgentWindow {
    * @param {string} address
    */
   async join(address) {
-    const item = this.page.locator(`[data-testid="conversation-item"][data-address="${address}"]`);
+    const item = this.page.locator(`.conclave-line[data-address="${address}"]`);
     await item.waitFor();
     await item.click();
     await byId(this.page, "conversation").waitFor();
+  }
+
+  get field() {
+    return this.page.getByRole("textbox", { name: "Message" });
+  }
+
+  get sendButton() {
+    return this.page.getByRole("button", { name: "Send", exact: true });
   }
 
   /**
@@ -172,17 +180,17 @@ export class AgentWindow {
    * @param {string} text
    */
   async say(text) {
-    await byId(this.page, "post-input").fill(text);
-    await byId(this.page, "post-submit").click();
+    await this.field.fill(text);
+    await this.sendButton.click();
   }
 
   /** The posts on the page, in their order, as text and stage. */
   posts() {
     // A locator would load Playwright's large script into the page a second time, and needs more calls.
     return this.page.evaluate(() =>
-      Array.from(document.querySelectorAll('[data-testid="post"]'), (post) => ({
-        text: post.querySelector('[data-testid="post-text"]')?.textContent,
-        stage: post.getAttribute("data-stage"),
+      Array.from(document.querySelectorAll(".conclave-post"), (post) => ({
+        text: post.querySelector(".conclave-post-text")?.textContent,
+        stage: post.getAttribute("data-status"),
       })),
     );
   }
@@ -218,12 +226,12 @@ export class AgentWindow {
    * @param {string} text
    */
   sees(text) {
-    return byId(this.page, "post-text").filter({ hasText: text }).first().waitFor();
+    return this.page.locator(".conclave-post-text").filter({ hasText: text }).first().waitFor();
   }
 
   /** The text of the alert on the page. */
   async alert() {
-    const alert = this.page.getByRole("alert");
+    const alert = this.page.getByRole("alert").last();
     await alert.waitFor();
     return alert.textContent();
   }

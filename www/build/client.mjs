@@ -11,7 +11,11 @@ import { inCheckout } from "./files.mjs";
 const DIST = inCheckout("target/client-package/dist");
 
 /** The entry points for a plain page, which may import several. They share chunks, so that it has one wasm module and one set of error classes. */
-export const PUBLISHED = entryPointsOf("client").filter(([name]) => !/\/(cloudflare|react|service-worker)$/.test(name));
+export const PUBLISHED = entryPointsOf("client").filter(([name]) => !/\/(cloudflare|service-worker)$/.test(name));
+
+/** The site's one copy of React. The client's entry `react.js` and the demo both import it. */
+const REACT = "/client/react_library.js";
+export const REACT_ALIASES = { react: REACT, "react-dom": REACT, "react-dom/client": REACT };
 
 /** The script that the client starts in a worker. No other script runs there, so it needs no chunks. */
 const WORKER_SCRIPT = "conclave_worker.js";
@@ -31,7 +35,7 @@ const separateGlue = {
 };
 
 /** Pages use these together with `index.js`. Not `verify.js`: a page that only verifies should load little. */
-const ADDITIONS = ["app.js", "extension.js"].map((entry) => path.join(DIST, entry));
+const ADDITIONS = ["app.js", "extension.js", "react.js"].map((entry) => path.join(DIST, entry));
 
 /**
  * Makes each addition import `index.js`. esbuild writes one chunk for each set of entry points that share code. Without
@@ -50,6 +54,19 @@ const fewChunks = {
         : undefined,
     ),
 };
+
+/** @param {string} site */
+async function buildReact(site) {
+  // React is CommonJS, so `export *` would find no names.
+  const names = Object.keys(await import("react")).filter((name) => /^(use[A-Z]|create|memo$|Fragment$)/.test(name));
+  const contents = `export { ${names} } from "react";
+    export { flushSync } from "react-dom";
+    export { createRoot } from "react-dom/client";`;
+  const stdin = { contents, resolveDir: inCheckout(".") };
+  const outfile = path.join(site, REACT);
+  // The site's licence notices are found through the source map.
+  await build({ stdin, outfile, bundle: true, minify: true, sourcemap: true, format: "esm", target: "es2022" });
+}
 
 /**
  * Writes `/client/` of the site in the folder `site`.
@@ -70,7 +87,10 @@ export async function buildClient(site) {
       minifyWhitespace: true,
       format: "esm",
       target: "es2022",
+      alias: REACT_ALIASES,
+      external: [REACT],
       plugins: [separateGlue, fewChunks],
     });
   }
+  await buildReact(site);
 }

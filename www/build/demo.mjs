@@ -5,5 +5,5 @@ import { buildPage, bundle } from "./page.mjs";
 /** @param {string} site */
 export async function buildDemo(site) {
   await buildPage(site, "demo");
-  await bundle(site, "demo", ["playground/worker.ts", "forger/main.ts", "approval/card.ts"]);
+  await bundle(site, "demo", ["playground/worker.ts", "forger/main.ts"]);
 }

@@ -2,7 +2,7 @@
 
 import path from "node:path";
 import { build } from "esbuild";
-import { PUBLISHED } from "./client.mjs";
+import { PUBLISHED, REACT_ALIASES } from "./client.mjs";
 import { entryPointsOf } from "./entry_points.mjs";
 import { inCheckout, read, write } from "./files.mjs";
 import { frame } from "./frame.mjs";
@@ -23,8 +23,7 @@ export function bundle(site, folder, entries = ["main.ts", "style.css"]) {
     alias: {
       ...Object.fromEntries(entryPointsOf("approvals")),
       ...Object.fromEntries(PUBLISHED.map(([name, file]) => [name, `/client/${path.basename(file)}`])),
-      // `/client/` has no React, so what the card needs is bundled with it.
-      "@conclave/client/react": inCheckout("target/client-package/dist/react.js"),
+      ...REACT_ALIASES,
     },
     external: ["/client/*"],
   });

@@ -11,9 +11,6 @@ const ADVICE: Readonly<Record<string, string>> = {
   "resource-exhausted": "A limit of this server is reached. Try again later.",
   "unknown-agent": "There is no such agent yet. Open it in another window first.",
   "invalid-address": "Name 1 to 31 other agents, each once, and by a name that an agent can have.",
-  "content-invalid": "A post can not be empty or longer than 32 KiB.",
-  unimplemented: "This server stores no files. Remove the file, and send the text alone.",
-  "too-large": "This file is too large for the server.",
   "network-unavailable": "The server can not be reached. Try again when it can.",
   "store-locked": "This agent is open in another window of this browser. Close it there, or open another agent here.",
   "registry-untrusted":
@@ -43,15 +40,8 @@ export function showFailure(failure: unknown): void {
     advice === undefined ? null : element("p", { class: "hint" }, words),
   );
   byId("alert").replaceChildren(text, dismiss);
-  byId("alert").dataset["code"] = code ?? "";
-}
-
-/** Clears the alert if it shows a failure of the same kind as this one, which is over. */
-export function endFailure({ code }: ConclaveError): void {
-  if (byId("alert").dataset["code"] === code) clearFailure();
 }
 
 export function clearFailure(): void {
   byId("alert").replaceChildren();
-  delete byId("alert").dataset["code"];
 }

@@ -1,9 +1,9 @@
 /** How members appear: their labels, tags and round pictures. */
-import type { Address } from "@conclave/client";
+import type { ChatWords } from "@conclave/client/react";
 
 import { element } from "../shared/dom.js";
-import { othersIn } from "./addresses.js";
-import { PARTS, roleOf, ROLES } from "./playground/cast.js";
+import { nameOf } from "./addresses.js";
+import { PARTS, roleOf } from "./playground/cast.js";
 
 /** The number of colours in styles/people.css. */
 const COLOURS = 4;
@@ -15,27 +15,15 @@ export function labelOf(name: string, own: string): string {
   return role === undefined || role === "guest" ? name : PARTS[role].label;
 }
 
-/** A conversation's title: the labels of the other members. */
-export function titleOf(address: Address, own: string): string {
-  return othersIn(address, own)
-    .map((name) => labelOf(name, own))
-    .join(", ");
-}
-
 /** Marks a member that is no person. */
-export function tagOf(name: string): HTMLElement | null {
-  const { tag } = PARTS[roleOf(name) ?? "guest"];
-  return tag === undefined ? null : element("span", { class: "tag" }, tag);
+const tagOf = (name: string): string | undefined => PARTS[roleOf(name) ?? "guest"].tag;
+
+/** Gives the package's components the same labels and tags. */
+export function wordsFor(own: string): Partial<ChatWords> {
+  return { party: (party) => labelOf(nameOf(party), own), tag: (party) => tagOf(nameOf(party)) };
 }
 
 /** A coloured initial. It is decoration: the name is always given as text too. */
-export function avatar(name: string, label = name): HTMLElement {
-  const role = roleOf(name);
-  const colour =
-    role === undefined ? [...name].reduce((sum, letter) => sum + letter.charCodeAt(0), 0) : ROLES.indexOf(role);
-  return circle(label, colour);
-}
-
 export function circle(label: string, colour: number): HTMLElement {
   return element("span", {
     class: "avatar",
@@ -46,6 +34,7 @@ export function circle(label: string, colour: number): HTMLElement {
 }
 
 export function memberRow(name: string, own: string, status?: HTMLElement): HTMLElement {
-  const label = labelOf(name, own);
-  return element("li", { title: name }, avatar(name, label), element("strong", {}, label), tagOf(name), status);
+  const tag = tagOf(name);
+  const mark = tag === undefined ? null : element("span", { class: "tag" }, tag);
+  return element("li", { title: name }, element("strong", {}, labelOf(name, own)), mark, status);
 }

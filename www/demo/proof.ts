@@ -1,15 +1,31 @@
-import type { HistoryEntry } from "@conclave/client";
-import type { ExportVerification, SignerEntry } from "@conclave/client/verify";
+import type { Address, Endpoint, HistoryEntry } from "@conclave/client";
+import { type ExportVerification, type SignerEntry, verify } from "@conclave/client/verify";
+import { createElement as h, type ReactNode, useMemo } from "react";
 
 import { nameOf } from "./addresses.js";
 import { action } from "./controls.js";
 import { element } from "../shared/dom.js";
+import { Embedded } from "./react.js";
 
-/** Reads a post's proof from the store and verifies it as a third party would. */
-export type Verify = (entry: HistoryEntry) => Promise<ExportVerification>;
+interface ProofProps {
+  readonly endpoint: Endpoint;
+  readonly address: Address;
+  readonly entry: HistoryEntry | undefined;
+}
 
-/** Renders a post's hashes and signatures, and a button that verifies them. */
-export function proof(entry: HistoryEntry, verify: Verify): readonly HTMLElement[] {
+/** Shows a post's hashes and signatures, and a button that verifies them as a third party would. */
+export function Proof({ endpoint, address, entry }: ProofProps): ReactNode {
+  async function check({ postId, author }: HistoryEntry): Promise<ExportVerification> {
+    const { file } = await endpoint.proof(address, postId, { author });
+    return verify(file, await endpoint.registryKey(), { excerpt: true });
+  }
+  // Drawing it again for a late signature would lose the focus and the verdict.
+  const elements = useMemo(() => entry && proof(entry, () => check(entry)), [entry?.recordHash]);
+  const waiting = "The proof appears when enough members have signed and stored this post.";
+  return h("div", { className: "proof" }, elements ? h(Embedded, { elements }) : waiting);
+}
+
+function proof(entry: HistoryEntry, check: () => Promise<ExportVerification>): readonly HTMLElement[] {
   const hashes: readonly (readonly [string, string | null, string])[] = [
     ["Record", entry.recordHash, "record-hash"],
     ["Extends", entry.previousRecordHash, "previous-record-hash"],
@@ -32,7 +48,7 @@ export function proof(entry: HistoryEntry, verify: Verify): readonly HTMLElement
       { class: "quiet" },
       `This is the proof of post ${entry.position + 1}. In a group of four or more, a slow member may be missing from it.`,
     ),
-    ...verifier(entry, verify),
+    ...verifier(check),
     list,
     signers("Signed by", entry.actionSigners, "action-signers"),
     signers("Stored by", entry.durabilitySigners, "durability-signers"),
@@ -47,10 +63,10 @@ function signers(title: string, entries: readonly SignerEntry[], testId: string)
   return element("section", {}, element("h3", {}, title), list);
 }
 
-function verifier(entry: HistoryEntry, verify: Verify): readonly HTMLElement[] {
+function verifier(check: () => Promise<ExportVerification>): readonly HTMLElement[] {
   const outcome = element("div", { "aria-live": "polite", "data-testid": "verification" });
   const button = action("Verify in this browser", "verify", async () =>
-    outcome.replaceChildren(...verdict(await verify(entry))),
+    outcome.replaceChildren(...verdict(await check())),
   );
   return [button, outcome];
 }

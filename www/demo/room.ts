@@ -1,20 +1,21 @@
 import type { Address, Endpoint } from "@conclave/client";
 import { conversation, conversations } from "@conclave/client/app";
+import { ConversationList } from "@conclave/client/react";
+import { createElement as h, type ReactNode } from "react";
 
 import { element, setText } from "../shared/dom.js";
 import { parseOthers } from "./addresses.js";
 import { clearFailure, showFailure } from "./alert.js";
 import { action, hint, section } from "./controls.js";
 import { ConversationPane } from "./conversation_pane.js";
-import { ConversationList, type ListedConversation } from "./conversation_list.js";
 import { invitation } from "./invite.js";
 import { moveForm } from "./move.js";
 import { showPane } from "./panes.js";
-import { avatar } from "./people.js";
+import { circle, wordsFor } from "./people.js";
 import { roomAddress } from "./playground/cast.js";
 import type { Playground } from "./playground/playground.js";
+import { drawIn } from "./react.js";
 import { conversationOfWindow, setConversationOfWindow } from "./remembered.js";
-import { InvitationList } from "./invitations.js";
 
 /** The page of an open agent: the conversation list and the selected conversation. */
 export class Room {
@@ -26,24 +27,29 @@ export class Room {
   );
   readonly #endpoint: Endpoint;
   readonly #playground: Playground | undefined;
-  readonly #invitations: InvitationList;
-  readonly #list: ConversationList;
+  readonly #drawList: (list: ReactNode) => void;
+  readonly #drawChat: (chat: ReactNode) => void;
+  readonly #chat = element("section", {
+    id: "posts-pane",
+    tabindex: "-1",
+    "aria-label": "Conversation",
+    "data-testid": "conversation",
+  });
   readonly #main = element("div", { class: "selected" });
   readonly #conversations: ReturnType<typeof conversations>;
-  /** The conversations that the user has opened. Each keeps its draft. */
+  /** The conversations that the user has opened. Each keeps its remarks. */
   readonly #panes = new Map<Address, ConversationPane>();
   #shown: ConversationPane | undefined;
-  /** Aborted when the conversation is no longer shown. */
-  #showing: AbortController | undefined;
   /** Aborted when the user chooses another conversation, so that a slow lookup does not replace it. */
   #lookup: AbortController | undefined;
 
   constructor(endpoint: Endpoint, playground: Playground | undefined) {
     this.#endpoint = endpoint;
     this.#playground = playground;
-    this.#invitations = new InvitationList(endpoint, (address) => this.#show(address));
     this.#conversations = conversations(endpoint);
-    this.#list = new ConversationList(endpoint.name, (address) => this.#show(address));
+    const list = element("div", { class: "conversations" });
+    this.#drawList = drawIn(list, endpoint);
+    this.#drawChat = drawIn(this.#chat, endpoint);
     const advice = hint(
       "Choose a conversation, enter a name under “Talk to”, or open a second window and be both people.",
     );
@@ -64,12 +70,11 @@ export class Room {
         element(
           "div",
           { class: "bar" },
-          avatar(endpoint.name, "You"),
+          circle("You", 0),
           who,
           action("Leave", "leave", () => endpoint.close()),
         ),
-        section("Conversations", this.#list.element, this.#beginForm()),
-        this.#invitations.element,
+        section("Conversations", list, this.#beginForm()),
         invitation(playground === undefined ? endpoint.address : roomAddress()),
         moveForm(endpoint),
       ),
@@ -82,50 +87,36 @@ export class Room {
     const address = conversationOfWindow();
     if (this.#playground !== undefined) this.#show(roomAddress());
     else {
+      this.#draw();
       showPane("list");
       this.element.querySelector("input")?.focus();
     }
-    const stop = this.#conversations.subscribe(() => this.#render());
+    const stop = this.#conversations.subscribe(() => this.#showStatus());
     try {
       // Expected: the endpoint has ended, and reports why.
       await this.#conversations.load().catch(() => undefined);
       if (address !== undefined && address !== this.#shown?.address) void this.#begin(address);
-      // A post's progress, and whether it was read, reach the page through the list.
       for await (const { kind } of this.#endpoint.events())
-        if (kind !== "post" && kind !== "value" && kind !== "acknowledgment") this.#render();
+        if (kind === "connection" || kind === "missed") this.#showStatus();
     } finally {
       stop();
-      this.#showing?.abort();
     }
   }
 
-  #render(): void {
+  #showStatus(): void {
     const { state, detail } = this.#endpoint.state.connection;
     this.#status.dataset["state"] = state;
     setText(this.#status, state);
     this.#status.title = detail ?? "";
-    void this.#invitations.refresh();
-    const shown = this.#shown?.address;
-    const listed = this.#listed();
-    this.#list.render(listed, shown);
-    const unread = listed.reduce((sum, one) => sum + one.unread, 0);
+    const unread = this.#conversations.get().conversations.reduce((sum, one) => sum + one.unread, 0);
     document.title = `${unread === 0 ? "" : `(${unread}) `}${this.#endpoint.name} · Conclave`;
-    this.#shown?.showNote();
   }
 
-  /** The conversations, after the opened ones that are empty or blocked. A waiting invitation is in the list of invitations. */
-  #listed(): ListedConversation[] {
-    const waiting = this.#endpoint.state.invitations.map(({ address }) => address);
-    const stored = this.#conversations.get().conversations;
-    const opened = [...this.#panes.keys()].filter((address) => !stored.some((one) => one.address === address));
-    return [
-      ...opened.map((address) => ({
-        address,
-        last: conversation(this.#endpoint, address).get().rows.at(-1),
-        unread: 0,
-      })),
-      ...stored.filter(({ address }) => !waiting.includes(address)),
-    ];
+  #draw(): void {
+    const onSelect = (address: Address) => this.#show(conversation(this.#endpoint, address).address);
+    const words = { ...wordsFor(this.#endpoint.name), noConversations: "No conversations yet." };
+    this.#drawList(h(ConversationList, { selected: this.#shown?.address, onSelect, words }));
+    this.#drawChat(this.#shown?.chat());
   }
 
   /** Opens the conversation with the agents named in `text`, or shows an error. Returns whether it opened. */
@@ -152,18 +143,17 @@ export class Room {
   #show(address: Address): void {
     this.#lookup?.abort();
     const pane = this.#panes.get(address) ?? this.#createPane(address);
-    if (pane !== this.#shown) this.#main.replaceChildren(...pane.panes);
+    if (pane !== this.#shown) this.#main.replaceChildren(this.#chat, pane.details);
+    this.#chat.dataset["address"] = address;
     this.#shown = pane;
     setConversationOfWindow(address);
     showPane("posts");
-    this.#showing?.abort();
-    void pane.open((this.#showing = new AbortController()).signal);
-    this.#render();
+    this.#draw();
   }
 
   #createPane(address: Address): ConversationPane {
     const playground = address === roomAddress() ? this.#playground : undefined;
-    const pane = new ConversationPane(this.#endpoint, address, playground);
+    const pane = new ConversationPane(this.#endpoint, address, playground, () => this.#draw());
     this.#panes.set(address, pane);
     return pane;
   }

@@ -1,7 +1,7 @@
 /** Shows the safety numbers of a conversation's members, as digits and as a picture. */
 import type { Address, Endpoint } from "@conclave/client";
 
-import { nameOf, parseOthers } from "./addresses.js";
+import { parseOthers } from "./addresses.js";
 import { showFailure } from "./alert.js";
 import { element } from "../shared/dom.js";
 import { labelOf } from "./people.js";
@@ -44,17 +44,6 @@ export function safetyPanel(endpoint: Endpoint, address: Address): HTMLElement {
     }, showFailure);
   });
   return panel;
-}
-
-/** Returns a warning for each member of the conversation whose name has shown more than one key. */
-export function keyWarnings(endpoint: Endpoint, address: Address): string[] {
-  const members = address.split(/[:,]/).slice(1);
-  const changed = endpoint.state.keyChanges
-    .map((change) => nameOf(change.address))
-    .filter((name) => members.includes(name));
-  return changed.map(
-    (name) => `${name} has shown another key than before, so somebody else may read and write under that name.`,
-  );
 }
 
 /** Draws one tile for each digit. A picture of fewer digits would be easier to forge. */

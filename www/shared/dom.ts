@@ -32,23 +32,6 @@ export function setText(target: Element, text: string): void {
   if (target.textContent !== text) target.textContent = text;
 }
 
-/**
- * Makes `wanted` the children of `parent` that match `selector`, in this order. Other children stay where they are. An element that
- * is in its place is not touched, and one that moves keeps the focus.
- */
-export function arrange(parent: Element, wanted: readonly Element[], selector = "*"): void {
-  const focused = document.activeElement as HTMLElement | null;
-  const kept = new Set(wanted);
-  for (const child of [...parent.children]) if (child.matches(selector) && !kept.has(child)) child.remove();
-  let place = parent.firstElementChild;
-  for (const child of wanted) {
-    while (place !== null && !kept.has(place)) place = place.nextElementSibling;
-    if (child === place) place = place.nextElementSibling;
-    else parent.insertBefore(child, place);
-  }
-  if (focused !== document.activeElement) focused?.focus({ preventScroll: true });
-}
-
 /** Lets the browser save a file. */
 export function download(file: Blob, name: string): void {
   const address = URL.createObjectURL(file);

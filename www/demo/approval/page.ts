@@ -11,18 +11,14 @@ import { type Cast, openCast, ROLES, TEAM } from "./cast.js";
 import { ReceiptView } from "./receipt.js";
 import { TeamView } from "./team.js";
 
-/** Only this page needs React, so it is loaded late. */
-const CARD = "/demo/approval/card.js";
-
 /** An asker gets no event for a single decision. So the page reads the shop's store this often, while a request is open. */
 const POLL_MS = 300;
 
 /** Anybody can send a link, and a registration is permanent. So the endpoints open only after a click. */
 export function showApproval(content: HTMLElement): void {
   const open = async (): Promise<void> => {
-    const { cardIn } = (await import(CARD)) as typeof import("./card.js");
     const cast = await withAccess(openCast);
-    content.replaceChildren(new ApprovalPage(cast, new TeamView(cast, cardIn)).element);
+    content.replaceChildren(new ApprovalPage(cast, new TeamView(cast)).element);
     content.focus({ preventScroll: true });
   };
   const label = "Let the shop ask";

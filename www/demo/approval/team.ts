@@ -1,8 +1,10 @@
 /** The team's side: each member's card, drawn from that member's own list of requests. */
 import { approvals } from "@conclave/approvals";
+import { ApprovalCard } from "@conclave/approvals/react";
+import { createElement as h } from "react";
+import { createRoot } from "react-dom/client";
 
 import { element } from "../../shared/dom.js";
-import type { cardIn } from "./card.js";
 import { type Cast, faceOf, labelOf, TEAM } from "./cast.js";
 
 /** The card's own sentence says that the person may leave. Here the agent would leave too. */
@@ -14,12 +16,17 @@ export class TeamView {
   readonly #renderers: (() => void)[] = [];
   #key: string | undefined;
 
-  constructor(cast: Cast, mount: typeof cardIn) {
+  constructor(cast: Cast) {
     for (const role of TEAM) {
       const list = approvals(cast[role], { from: [cast.Shop.address] });
       const place = element("div");
-      const draw = mount(place, WORDS);
-      const render = (): void => draw(list.get().requests.find(({ key }) => key === this.#key));
+      const root = createRoot(place);
+      const render = (): void => {
+        const request = list.get().requests.find(({ key }) => key === this.#key);
+        root.render(
+          request ? h(ApprovalCard, { request, words: WORDS }) : h("p", { className: "awaited" }, "No request yet."),
+        );
+      };
       list.subscribe(render);
       this.#renderers.push(render);
       const name = element("p", {}, faceOf(role), element("strong", {}, `${role}’s device`));

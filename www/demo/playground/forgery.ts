@@ -4,8 +4,7 @@ import { Backend } from "@conclave/client/backend";
 
 import { element, setText } from "../../shared/dom.js";
 import { deployment } from "../access.js";
-import { avatar } from "../people.js";
-import { addressFor, nameFor, PARTS, type Role, ROLES, roomAddress, storeFor } from "./cast.js";
+import { addressFor, PARTS, type Role, ROLES, roomAddress, storeFor } from "./cast.js";
 import type { Playground } from "./playground.js";
 
 const FORGER = "/demo/forger/main.js";
@@ -56,7 +55,6 @@ export class Forgeries {
       element(
         "li",
         { "aria-atomic": "true" },
-        avatar(nameFor(role), PARTS[role].label),
         element("p", {}, element("strong", {}, PARTS[role].label), ": ", verdict),
       ),
     );

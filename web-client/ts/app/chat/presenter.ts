@@ -47,7 +47,8 @@ export class Presenter {
   /** Each name and each tag has an element of its own, so that no name can imitate two names, or a tag. */
   parties(parties: readonly Party[]): ReactNode {
     const items = parties.map((party) => {
-      const tag = this.words.tag(party);
+      // A group has its tags beside its posts.
+      const tag = parties.length === 1 ? this.words.tag(party) : undefined;
       const name = h("bdi", { translate: "no" }, this.name(party));
       return h("span", {}, name, tag !== undefined && " ", tag !== undefined && h("small", {}, tag));
     });

@@ -39,7 +39,7 @@ const COMMON = `
 .conclave-avatar[data-colour="3"] { --_colour: var(--_literal); }
 .conclave-avatar[data-missing] { border: 1px dashed var(--_edge); background: transparent; scale: 0.9; }
 .conclave-avatar[data-missing]::before { content: none; }
-@media (prefers-reduced-motion: no-preference) { .conclave-avatar { transition: background 0.25s, scale 0.25s; } }
+@media (prefers-reduced-motion: no-preference) { .conclave-steps .conclave-avatar { transition: background 0.25s, scale 0.25s; } }
 .conclave-faces { --_size: 2.25rem; flex: none; display: flex; }
 .conclave-faces:empty { display: none; }
 .conclave-faces:has(* + *) { --_size: 1.375rem; width: 2.25rem; }
@@ -76,9 +76,12 @@ const FRAME = `
 }
 .conclave-chat > * { --_inset: max(0.75rem, 2.5%, 50% - 24rem); flex: 1; display: flex; flex-direction: column; min-width: 0; }
 .conclave-chat > .conclave-choose { gap: 0.75rem; align-items: center; justify-content: center; min-height: 12rem; padding: 1rem; color: var(--_quiet); }
-.conclave-bar { flex: none; display: flex; gap: 0.625rem; align-items: center; min-height: 3.5rem; padding: 0 1rem; border-bottom: 1px solid var(--_line); }
+.conclave-bar { flex: none; display: flex; gap: 0.625rem; align-items: center; min-height: 3.5rem; padding: 0.25rem 1rem; border-bottom: 1px solid var(--_line); }
 .conclave-bar > div:has(> h2) { flex: 1; min-width: 0; }
 .conclave-bar h2 { color: inherit; font: inherit; font-size: 1rem; line-height: 1.35; letter-spacing: normal; }
+/* The person must know who reads her posts. */
+.conclave-bar .conclave-names { white-space: normal; }
+@media (max-width: 30rem) { .conclave-bar > .conclave-faces { display: none; } .conclave-bar .conclave-names { font-size: 0.875rem; } }
 .conclave-bar h2 + p { overflow: hidden; color: var(--_quiet); font-size: 0.8125rem; text-overflow: ellipsis; white-space: nowrap; }
 .conclave-export:not(:empty) {
   display: grid; gap: 0.5rem; min-height: 0; padding: 0.75rem 1rem; overflow-y: auto;

@@ -1,0 +1,65 @@
+// A text is always in exactly one place: the field, the unsent posts, or the store.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import * as fc from "fast-check";
+import { withContext } from "../../../rules/content/context.ts";
+import { encodeContent } from "../../../rules/content/encode.ts";
+import { Draft } from "./draft.ts";
+
+const FAILED = { kind: "failed", error: new Error("offline") };
+const typed = (text, seen = []) => new Draft().edit({ text }, seen);
+
+test("no order of typing, sending, failing and retrying loses or doubles a word or a file", () => {
+  const step = fc.tuple(fc.constantFrom("type", "attach", "submit", "fail", "store", "retry", "takeBack"), fc.nat(3));
+  fc.assert(
+    fc.property(fc.array(step, { size: "medium" }), (steps) => {
+      let draft = new Draft();
+      const written = [];
+      const stored = [];
+      /** The calls of `send` that have not ended. */
+      const calls = [];
+      const start = (next) => next && ((draft = next.draft), calls.push(next.post));
+      for (const [at, [action, choice]] of steps.entries()) {
+        const id = draft.unsent[choice]?.id ?? -1;
+        if (action === "type" || action === "attach") written.push(`w${at}`);
+        if (action === "type") draft = draft.edit({ text: `${draft.text} w${at}` }, []);
+        if (action === "attach") draft = draft.edit({ files: [...draft.files, { name: `w${at}` }] }, []);
+        if (action === "submit") start(draft.submit());
+        if (action === "retry") start(draft.retry(id));
+        if (action === "takeBack") draft = draft.takeBack(id);
+        const [ended] = action === "fail" || action === "store" ? calls.splice(choice, 1) : [];
+        if (ended) draft = action === "fail" ? draft.update(ended.id, FAILED) : draft.stored(ended.id);
+        if (ended && action === "store") stored.push(ended);
+      }
+      const places = [draft, ...draft.unsent.filter(({ state }) => state.kind === "failed"), ...calls, ...stored];
+      const found = places.flatMap(({ text, files }) => [
+        ...(text.match(/w\d+/g) ?? []),
+        ...files.map(({ name }) => name),
+      ]);
+      assert.deepEqual(found.sort(), written.sort());
+    }),
+  );
+});
+
+test("a failure leaves the field alone, and taking the post back puts it before the new text", () => {
+  const { draft, post } = typed("first").submit();
+  const failed = draft.edit({ text: "second" }, []).update(post.id, FAILED);
+  assert.equal(failed.text, "second");
+  assert.equal(failed.takeBack(post.id).text, "first\nsecond");
+});
+
+test("a post follows the rows that were seen at its first letter", () => {
+  const begun = typed("Ye", ["question"]);
+  assert.deepEqual(begun.edit({ text: "Yes" }, ["question", "invoice"]).submit().post.shown, ["question"]);
+  const again = begun.edit({ text: "" }, []).edit({ text: "No" }, ["question", "invoice"]);
+  assert.deepEqual(again.submit().post.shown, ["question", "invoice"]);
+});
+
+test("blanks are not sent, and the longest text that is offered fits into a post", () => {
+  assert.equal(typed(" \n").submit(), undefined);
+  let length = 32_768;
+  while (!typed("x".repeat(length)).canSubmit) length -= 1;
+  assert.ok(length > 32_000);
+  encodeContent(withContext("x".repeat(length), { at: Date.now(), after: `pit_${"A".repeat(43)}` }));
+});

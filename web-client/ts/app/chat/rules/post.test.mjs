@@ -1,0 +1,33 @@
+// What a chat says about one post besides its text.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { outcomeOf, repliedTo, shortened, timesOf } from "./post.ts";
+
+test("another member's date is never shown as the time of her post", () => {
+  const HOUR = 3_600_000;
+  assert.deepEqual(timesOf({ mine: false, receivedAt: HOUR, at: HOUR - 1 }), { time: HOUR, claimed: undefined });
+  assert.deepEqual(timesOf({ mine: false, receivedAt: HOUR, at: 1 }), { time: HOUR, claimed: 1 });
+  assert.deepEqual(timesOf({ mine: false, receivedAt: undefined, at: 1 }), { time: undefined, claimed: 1 });
+  assert.deepEqual(timesOf({ mine: true, receivedAt: undefined, at: 1 }), { time: 1, claimed: undefined });
+});
+
+test("a post that is not certified needs at least one more member", () => {
+  const needed = { signaturesNeeded: 3, votesNeeded: 3 };
+  const countOf = (stage, signed, stored) =>
+    outcomeOf({ status: "sent", progress: { stage, signedBy: Array(signed), storedBy: Array(stored), ...needed } })
+      .count;
+  assert.deepEqual([countOf("proposed", 1, 0), countOf("proposed", 3, 0), countOf("stored", 4, 1)], [2, 1, 2]);
+});
+
+test("a reply names its post, unless that stands right above", () => {
+  const rows = [{ hash: "a" }, { hash: "b", replyTo: "a" }, { hash: "c", replyTo: "a" }, { hash: "d", replyTo: "z" }];
+  assert.deepEqual(
+    rows.map((_, index) => repliedTo(rows, index)),
+    [undefined, undefined, rows[0], "not-shown"],
+  );
+});
+
+test("a shortened text does not end in half a character", () => {
+  assert.deepEqual([shortened("a😀b", 2), shortened("a😀b", 3), shortened("a😀b", 4)], ["a…", "a😀…", "a😀b"]);
+});

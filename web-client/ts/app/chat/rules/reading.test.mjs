@@ -1,0 +1,29 @@
+// Which rows a person has seen, and where the line "New" stands.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Reading } from "./reading.ts";
+
+const row = (key, fields) => ({ key, hash: `hash of ${key}`, mine: false, isUnread: false, ...fields });
+const ROWS = [row("a"), row("b", { isUnread: true }), row("c", { isUnread: true }), row("d", { mine: true })];
+const keysOf = (rows) => rows.map(({ key }) => key).join("");
+
+test("a row below the screen is not seen, and scrolling back forgets none", () => {
+  const reading = new Reading().see(ROWS, 2);
+  assert.deepEqual([keysOf(reading.seenOf(ROWS)), reading.unseenIn(ROWS)], ["ab", 1]);
+  assert.equal(reading.see(ROWS, 1), reading);
+});
+
+test("a row whose author has replaced its text is not seen", () => {
+  const replaced = ROWS.with(2, row("c", { hash: "another" }));
+  assert.equal(keysOf(new Reading().see(ROWS, 4).seenOf(replaced)), "abd");
+});
+
+test("the line stays while the person reads, moves when she returns, and goes when she answers", () => {
+  const later = [row("a"), row("b"), row("c", { isUnread: true })];
+  const reading = new Reading().show(ROWS);
+  assert.deepEqual(
+    [reading, reading.show(later), reading.hide().show(later), reading.answer().show(later)].map((one) => one.firstNew),
+    ["b", "b", "c", undefined],
+  );
+});
