@@ -82,6 +82,9 @@ describe("the demo's controls", () => {
     await showsLastPost(bob);
     await alice.page.getByRole("button", { name: "1 new post" }).click();
     await showsLastPost(alice);
+    await alice.field.fill("one\ntwo\nthree\nfour");
+    await alice.field.press("s");
+    await showsLastPost(alice);
     await bob.field.fill("x".repeat(32_769));
     await bob.alert();
     assert.equal(await bob.page.getByRole("alert").evaluate(isInView), true);
@@ -127,7 +130,7 @@ describe("the demo's controls", () => {
     assert.match(await alice.alert(), /storage is full/);
     await quota.free();
     await alice.holds(["first", "no room"]);
-    assert.equal(await alice.page.getByRole("alert").filter({ hasText: /./ }).count(), 0);
+    await alice.page.getByRole("alert").first().waitFor({ state: "hidden" });
   });
 
   test("a link that is cut in the middle of a character opens the agent all the same", async () => {

@@ -47,7 +47,7 @@ describe("the demo's playground", () => {
       "Ben scripted",
       "Tally agent",
     ]);
-    await receipt("Welcome!", "Signed by You, Ada, Ben and Tally");
+    await receipt("Welcome!", "Signed by You, Ada, Ben, and Tally");
     await page.getByRole("button", { name: "Tally, check", exact: true }).click();
     await certified(/I checked 4 posts and \d+ signatures/);
     await everybodyHasAll();
@@ -59,7 +59,7 @@ describe("the demo's playground", () => {
     await shows("explanation", "3 of 4");
     await guest.say("with three");
     await certified("with three");
-    await receipt("with three", "Stored by You, Ada and Tally");
+    await receipt("with three", "Stored by You, Ada, and Tally");
     await click("away-ada");
     await shows("explanation", "2 of 4");
     await guest.say("with two");
@@ -247,7 +247,7 @@ describe("the demo's playground", () => {
     await page.locator(".conclave-line").filter({ hasText: "1 unread" }).click();
     await page.locator(".conclave-first-new").waitFor();
     await byId("show-signatures").check();
-    await receipt("may I join?", "Signed by You, Ada, Ben, friend and Tally");
+    await receipt("may I join?", "Signed by You, Ada, Ben, friend, and Tally");
     assert.match(await page.locator(".conclave-line").first().textContent(), /may I join\?/, "the newest is first");
     await page.locator(".conclave-line").filter({ hasNotText: "may I join?" }).click();
     assert.equal(await guest.field.inputValue(), "a draft");

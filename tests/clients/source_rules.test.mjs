@@ -62,7 +62,7 @@ test("above the endpoint, only the `PostReader` reads the inbox", () => {
 test("only `useLive` subscribes a component to a live value, so every hook has the provider's error", () => {
   assert.deepEqual(filesAboveWith(/useSyncExternalStore\(/).sort(), [
     // A draft is not read from the store, so it cannot fail to load.
-    "web-client/ts/app/chat/composer.ts",
+    "web-client/ts/app/chat/use_draft.ts",
     "web-client/ts/app/react/provider.ts",
     "web-client/ts/app/react/use_live.ts",
   ]);

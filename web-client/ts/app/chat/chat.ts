@@ -4,13 +4,11 @@
  */
 import { createElement as h, type ReactNode, useId } from "react";
 import type { Address } from "../../rules/types.js";
-import { addressesOf } from "../conversations/rules/address.js";
-import { isOwn, partyOfMember, quorumOf } from "../conversations/rules/membership.js";
+import { isOwn, partiesOf, quorumOf } from "../conversations/rules/membership.js";
 import type { Row } from "../conversations/rules/types.js";
 import { useConnection, useReadable, useSession } from "../react/provider.js";
 import { useConversation } from "../react/use_conversations.js";
 import { Composer } from "./composer.js";
-import { draftStoreOf } from "./draft_store.js";
 import { useExport } from "./export.js";
 import { Notices, useWarnings } from "./notices.js";
 import { type ChatAppearance, usePresenter, withStyles } from "./presenter.js";
@@ -22,7 +20,7 @@ import { useReading } from "./use_reading.js";
 /** The props of {@link Chat}. */
 export interface ChatProps extends ChatAppearance {
   /** `agent:NAME`, or the `group:` that {@link app!addressWith addressWith} returns. Without one, the chat asks to choose a conversation. */
-  readonly address: Address | undefined;
+  readonly address: Address | null | undefined;
   /** Shows the conversation as ended: its posts and its export stay, and the message field goes. It tells no other member. */
   readonly isEnded?: boolean | undefined;
   /** Focuses the message field when a conversation opens, except on a touch screen. */
@@ -53,11 +51,10 @@ export interface ChatProps extends ChatAppearance {
 export function Chat(props: ChatProps): ReactNode {
   const { address, className = "", children } = props;
   const { words } = usePresenter(props);
-  const { error } = useConnection();
-  const own = useReadable()?.address;
+  const [{ error }, { lastAddress: own }] = useSession((state) => state);
   // With this key, nothing passes from one conversation to the next.
   const content =
-    address === undefined
+    address === undefined || address === null
       ? h("div", { className: "conclave-choose" }, error ? alertOf(words.error(error)) : words.choose, children)
       : h(Conversation, { ...props, address, key: `${own} ${address}` });
   return h("div", { ref: withStyles, className: `conclave-chat ${className}` }, content);
@@ -67,12 +64,12 @@ function Conversation(props: ChatProps & { readonly address: Address }): ReactNo
   const { address, isEnded = false, autoFocus = false, verifyUrl, renderDetails, renderAfter } = props;
   const show = usePresenter(props);
   const endpoint = useReadable();
-  const [, session] = useSession(() => undefined);
+  const [, { lastAddress: own }] = useSession(() => undefined);
   const connection = useConnection();
   const view = useConversation(address);
   const reading = useReading(view);
   const facts = { view, connection, warnings: useWarnings(address), isEndedByApp: isEnded };
-  const others = [...new Set(view.members.filter((one) => endpoint && !isOwn(one, endpoint)).map(partyOfMember))];
+  const others = partiesOf(view.members.filter((one) => endpoint && !isOwn(one, endpoint)));
   const keepFocus = (): void => reading.scroller?.focus();
   const exporting = useExport(view, { name: show.names(others), verifyUrl, onClose: keepFocus }, show);
   const titleId = useId();
@@ -85,12 +82,12 @@ function Conversation(props: ChatProps & { readonly address: Address }): ReactNo
     length > 0 && h("p", {}, show.words.quorum(quorumOf(length), length)),
   );
   const composer =
-    endpoint !== undefined &&
+    own !== undefined &&
     view.error?.code !== "invalid-address" &&
     h(Composer, {
-      store: draftStoreOf(session, `${endpoint.address} ${addressesOf(address, endpoint.address).address}`),
+      address,
       writing: writingOf(facts),
-      seen: reading.seen,
+      seen: view.isLoading ? undefined : reading.seen,
       send: view.send,
       onSubmit: reading.onAnswer,
       autoFocus,
@@ -101,7 +98,7 @@ function Conversation(props: ChatProps & { readonly address: Address }): ReactNo
     { role: "group", "aria-labelledby": titleId },
     h("div", { className: "conclave-bar" }, show.faces(others), title, exporting.button, props.children),
     exporting.panel,
-    h(Timeline, { address, own: endpoint?.address, view, reading, renderDetails, renderAfter, show }),
+    h(Timeline, { address, own, view, reading, renderDetails, renderAfter, show }),
     h(Notices, { notices: noticesOf(facts), actions: view, onChoose: keepFocus, show }),
     props.footer,
     composer,

@@ -1,13 +1,14 @@
 /** The message field of a chat, with the files of the next post, and the posts that are not stored yet. A `DraftStore` has its state. */
-import { createElement as h, type ReactNode, useEffect, useLayoutEffect, useRef, useSyncExternalStore } from "react";
+import { createElement as h, type ReactNode, useEffect, useLayoutEffect, useRef } from "react";
+import type { Address } from "../../rules/types.js";
 import type { Row } from "../conversations/rules/types.js";
 import type { ConversationActions } from "../conversations/types.js";
-import type { DraftStore } from "./draft_store.js";
-import { fileButton, fileCard, progressBar } from "./files.js";
+import { fileButton, fileCard } from "./files.js";
 import type { Presenter } from "./presenter.js";
-import type { UnsentPost } from "./rules/draft.js";
 import type { Writing } from "./rules/notices.js";
-import { alertOf, button } from "./task.js";
+import { alertOf } from "./task.js";
+import { unsentPost } from "./unsent.js";
+import { useDraft } from "./use_draft.js";
 
 /** The `keyCode` of a key that an input method has handled (UI Events, "Legacy key models"). */
 const INPUT_METHOD_KEY_CODE = 229;
@@ -23,32 +24,36 @@ const isTouchScreen = (): boolean => matchMedia("(pointer: coarse)").matches;
 
 const icon = (d: string): ReactNode => h("svg", { viewBox: "0 0 24 24", "aria-hidden": true }, h("path", { d }));
 
+function fitToText(field: HTMLTextAreaElement): void {
+  const frame = field.parentElement ?? field;
+  // The field shrinks for the measurement. If the posts grew into that room, they would lose their scroll position.
+  frame.style.minHeight = `${frame.offsetHeight}px`;
+  field.style.height = "";
+  if (field.value !== "" && field.scrollHeight > 0) field.style.height = `${field.scrollHeight}px`;
+  frame.style.minHeight = "";
+}
+
 interface ComposerProps {
-  readonly store: DraftStore;
+  readonly address: Address;
   readonly writing: Writing;
-  /** The rows that the person has seen. */
-  readonly seen: readonly Row[];
+  /** The rows that the person has seen; `undefined` while the conversation loads. */
+  readonly seen: readonly Row[] | undefined;
   readonly send: ConversationActions["send"];
   readonly onSubmit: () => void;
   readonly autoFocus: boolean;
   readonly show: Presenter;
 }
 
-export function Composer({ store, writing, seen, send, onSubmit, autoFocus, show }: ComposerProps): ReactNode {
+export function Composer({ address, writing, seen, send, onSubmit, autoFocus, show }: ComposerProps): ReactNode {
   const { words } = show;
-  const draft = useSyncExternalStore(store.subscribe, store.get, store.get);
+  const [draft, store] = useDraft(address);
   const field = useRef<HTMLTextAreaElement | null>(null);
   const picker = useRef<HTMLInputElement | null>(null);
   const isComposing = useRef(false);
   // On a touch screen, the keyboard would cover the posts.
   const focus = (): void => void (isTouchScreen() || field.current?.focus({ preventScroll: true }));
   useEffect(() => void (autoFocus && focus()), []);
-  useLayoutEffect(() => {
-    const { current } = field;
-    if (current === null) return;
-    current.style.height = "";
-    if (draft.text !== "" && current.scrollHeight > 0) current.style.height = `${current.scrollHeight}px`;
-  }, [draft.text]);
+  useLayoutEffect(() => void (field.current && fitToText(field.current)), [draft.text]);
   // A text stays in sight also if it can no longer be sent.
   if (writing === "closed" && draft.isEmpty) return null;
 
@@ -60,45 +65,20 @@ export function Composer({ store, writing, seen, send, onSubmit, autoFocus, show
       field.current?.blur();
       field.current?.focus();
     }
-    if (store.submit(send)) onSubmit();
+    if (store.submit(send, seen ?? [])) onSubmit();
   }
   function setFiles(files: readonly File[]): void {
     store.edit({ files }, seen);
     focus();
   }
-  function unsentPost({ id, text, files, state }: UnsentPost): ReactNode {
-    // The pressed button will go.
-    const andFocus = (act: () => void) => () => (act(), focus());
-    const actions =
-      state.kind === "sending"
-        ? [
-            progressBar(words.sending, state.uploaded),
-            button(
-              words.cancel,
-              andFocus(() => store.cancel(id)),
-            ),
-          ]
-        : [
-            alertOf(`${words.notSent} ${words.error(state.error)}`),
-            button(
-              words.retry,
-              andFocus(() => store.retry(id, send)),
-              { isDisabled: writing !== "open" },
-            ),
-            button(
-              words.edit,
-              andFocus(() => store.takeBack(id)),
-            ),
-          ];
-    return h(
-      "div",
-      { key: id, className: "conclave-unsent", "data-state": state.kind },
-      text !== "" && h("p", { dir: "auto" }, text),
-      ...files.map((file) => fileCard(file, show)),
-      h("div", { className: "conclave-buttons" }, ...actions),
-    );
-  }
-
+  // The pressed button will go.
+  const andFocus = (act: () => void) => () => (act(), focus());
+  const unsent = draft.unsent.map((post) => {
+    const cancel = andFocus(() => store.cancel(post.id));
+    const retry = writing === "open" ? andFocus(() => store.retry(post.id, send)) : undefined;
+    const edit = andFocus(() => store.takeBack(post.id));
+    return unsentPost(post, { cancel, retry, edit }, show);
+  });
   const attached = draft.files.map((file, index) =>
     fileCard(
       file,
@@ -152,7 +132,7 @@ export function Composer({ store, writing, seen, send, onSubmit, autoFocus, show
   return h(
     "div",
     { className: "conclave-composer" },
-    h("div", { className: "conclave-tray" }, draft.unsent.map(unsentPost), ...attached),
+    h("div", { className: "conclave-tray" }, unsent, ...attached),
     draft.isTooLong && alertOf(words.tooLong),
     h(
       "div",

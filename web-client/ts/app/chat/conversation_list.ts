@@ -1,12 +1,13 @@
 /** `<ConversationList>` shows this device's conversations beside a `<Chat>`, each with its last post and its number of unread posts. */
-import { createElement as h, type ReactNode, useEffect, useRef, useState } from "react";
+import { createElement as h, type ReactNode, useRef, useState } from "react";
 import { markHidden } from "../../rules/content/hidden.js";
 import type { Address, GroupAddress } from "../../rules/types.js";
 import type { ConversationSummary, Row } from "../conversations/rules/types.js";
 import { useConversations } from "../react/use_conversations.js";
-import { type ChatAppearance, type Presenter, unseen, usePresenter, withStyles } from "./presenter.js";
+import { type ChatAppearance, type Presenter, usePresenter, withStyles } from "./presenter.js";
 import { shortened, timesOf } from "./rules/post.js";
 import { alertOf, button } from "./task.js";
+import { useDraft } from "./use_draft.js";
 
 /** Strangers choose how many conversations there are, so the list grows only on request. */
 const LINES_PER_PAGE = 25;
@@ -15,7 +16,7 @@ const PREVIEW_LENGTH_MAX = 80;
 /** The props of {@link ConversationList}. */
 export interface ConversationListProps extends ChatAppearance {
   /** The conversation to highlight. */
-  readonly selected?: Address | undefined;
+  readonly selected?: Address | null | undefined;
   /** Gets the address in the form that is the same for all members. Pass it to {@link Chat}. */
   readonly onSelect: (address: GroupAddress) => void;
 }
@@ -27,8 +28,17 @@ function previewOf(last: Row | undefined, isGroup: boolean, show: Presenter): Re
   return h("span", {}, author && h("bdi", {}, author), author && ": ", h("bdi", {}, text));
 }
 
-function line(summary: ConversationSummary, { selected, onSelect }: ConversationListProps, show: Presenter): ReactNode {
+interface LineProps extends Pick<ConversationListProps, "selected" | "onSelect"> {
+  readonly summary: ConversationSummary;
+  readonly show: Presenter;
+}
+
+function Line({ summary, selected, onSelect, show }: LineProps): ReactNode {
   const { address, sharedAddress, members, last, unread, isInvitation } = summary;
+  const { words } = show;
+  // An upload can fail while the person looks at another conversation.
+  const hasFailed = useDraft(address)[0].unsent.some(({ state }) => state.kind === "failed");
+  const mark = hasFailed ? words.notSent : isInvitation ? words.isInvitation : undefined;
   // A line has no room to say that a date is only its author's word.
   const time = last && timesOf(last).time;
   const props = {
@@ -41,15 +51,11 @@ function line(summary: ConversationSummary, { selected, onSelect }: Conversation
   const content = [
     show.faces(members),
     show.parties(members),
-    h(
-      "span",
-      { className: "conclave-when" },
-      isInvitation ? h("b", {}, show.words.isInvitation) : time && show.time(time),
-    ),
+    h("span", { className: "conclave-when" }, mark === undefined ? time && show.time(time) : h("b", {}, mark)),
     h("span", { className: "conclave-last" }, previewOf(last, members.length > 1, show)),
-    unread > 0 && h("span", { className: "conclave-badge" }, unread, unseen(` ${show.words.unread}`)),
+    unread > 0 && h("span", { className: "conclave-badge" }, unread, h("span", {}, ` ${words.unread}`)),
   ];
-  return h("li", { key: address }, h("button", props, ...content));
+  return h("li", {}, h("button", props, ...content));
 }
 
 /**
@@ -66,23 +72,27 @@ export function ConversationList(props: ConversationListProps): ReactNode {
   const show = usePresenter(props);
   const { words } = show;
   const [limit, setLimit] = useState(LINES_PER_PAGE);
-  const list = useConversations({ limit });
-  // The shorter list stays until the longer one is read, and with it the place to which the person has scrolled.
-  const shorter = useRef(list);
-  useEffect(() => void (list.isLoading || (shorter.current = list)));
-  const { conversations, isLoading, error } = list.isLoading && limit > LINES_PER_PAGE ? shorter.current : list;
+  const { conversations, isLoading, error } = useConversations({ limit });
+  const list = useRef<HTMLElement | null>(null);
+  function showMore(): void {
+    // The pressed button will go.
+    list.current?.querySelector<HTMLElement>("li:last-child > button")?.focus();
+    setLimit(limit + LINES_PER_PAGE);
+  }
 
-  const isEmpty = conversations.length === 0 && error === undefined;
+  const { selected, onSelect, className = "" } = props;
+  const lines = conversations.map((summary) => h(Line, { key: summary.address, summary, selected, onSelect, show }));
+  const isEmpty = lines.length === 0 && error === undefined;
   return h(
     "div",
-    { ref: withStyles, className: `conclave-conversations ${props.className ?? ""}` },
+    { ref: withStyles, className: `conclave-conversations ${className}` },
     error !== undefined && alertOf(words.error(error)),
     isEmpty && h("p", { className: "conclave-hint" }, isLoading ? words.loading : words.noConversations),
     h(
       "ul",
-      { "aria-label": words.conversations, "aria-busy": list.isLoading },
-      conversations.map((one) => line(one, props, show)),
+      { ref: list, className: "conclave-items", "aria-label": words.conversations, "aria-busy": isLoading },
+      lines,
     ),
-    conversations.length >= limit && button(words.moreConversations, () => setLimit(limit + LINES_PER_PAGE)),
+    lines.length >= limit && button(words.moreConversations, showMore),
   );
 }

@@ -2,22 +2,11 @@
  * A draft, and an upload, must outlive their component: the person may look at another conversation meanwhile. So this observable store
  * keeps one conversation's `Draft` for as long as the provider, and sends its posts. `rules/draft.ts` decides each change.
  */
-import { hasCode } from "../../rules/errors.js";
 import type { Row } from "../conversations/rules/types.js";
 import type { ConversationActions } from "../conversations/types.js";
 import { Draft, type UnsentPost } from "./rules/draft.js";
 
 type Send = ConversationActions["send"];
-
-const stores = /* @__PURE__ */ new WeakMap<object, Map<string, DraftStore>>();
-
-/** Returns the store that `owner` has under `key`. */
-export function draftStoreOf(owner: object, key: string): DraftStore {
-  const byKey = stores.get(owner) ?? new Map<string, DraftStore>();
-  const store = byKey.get(key) ?? new DraftStore();
-  stores.set(owner, byKey.set(key, store));
-  return store;
-}
 
 export class DraftStore {
   #draft = new Draft();
@@ -25,7 +14,13 @@ export class DraftStore {
   /** Cancels each post that is being sent. */
   readonly #sending = new Map<number, AbortController>();
   /** The person takes an unsent post for sent, and it is only in this page's memory. */
-  readonly #askBeforeLeaving = (event: Event): void => event.preventDefault();
+  readonly #askBeforeLeaving = (event: Event): void => void (this.#isInUse() && event.preventDefault());
+  readonly #isInUse: () => boolean;
+
+  /** `isInUse` is false after a sign-out, when no page can show the draft any more. */
+  constructor(isInUse: () => boolean) {
+    this.#isInUse = isInUse;
+  }
 
   readonly get = (): Draft => this.#draft;
 
@@ -34,13 +29,13 @@ export class DraftStore {
     return () => void this.#listeners.delete(listener);
   };
 
-  edit(change: Parameters<Draft["edit"]>[0], seen: readonly Row[]): void {
+  edit(change: Parameters<Draft["edit"]>[0], seen: readonly Row[] | undefined): void {
     this.#set(this.#draft.edit(change, seen));
   }
 
   /** Sends what is in the field. Returns whether there was something to send. */
-  submit(send: Send): boolean {
-    const next = this.#draft.submit();
+  submit(send: Send, seen: readonly Row[]): boolean {
+    const next = this.#draft.submit(seen);
     if (next !== undefined) void this.#send(next, send);
     return next !== undefined;
   }
@@ -75,8 +70,7 @@ export class DraftStore {
     };
     const failure = await send(text, { files, shown, onProgress, signal: sending.signal }).then(
       () => undefined,
-      // With this code the post is stored, and a second try would double it.
-      (error: unknown) => (hasCode(error, "delivery-pending") ? undefined : ({ kind: "failed", error } as const)),
+      (error: unknown) => ({ kind: "failed", error }) as const,
     );
     const isCancelled = sending.signal.aborted;
     this.#sending.delete(id);

@@ -3,12 +3,14 @@ import { createElement as h, type ReactNode, useEffect, useState } from "react";
 import type { Party } from "../../rules/content/statement.js";
 import { safeFileName } from "../../rules/content/file_name.js";
 import { fingerprintOf } from "../../rules/evidence/fingerprint.js";
-import { partyOfMember } from "../conversations/rules/membership.js";
+import { partiesOf } from "../conversations/rules/membership.js";
 import type { ConversationSnapshot } from "../conversations/rules/types.js";
 import type { ConversationActions } from "../conversations/types.js";
 import { useEndpoint } from "../react/provider.js";
 import type { Presenter } from "./presenter.js";
 import { button, useTask } from "./task.js";
+
+const NAME_LENGTH_MAX = 60;
 
 interface ExportedFile {
   readonly href: string;
@@ -42,13 +44,15 @@ export function useExport(
     const fingerprint = await fingerprintOf(await endpoint.registryKey());
     const made = await view.export({ signal });
     const silent = view.members.filter(({ agent }) => agent !== endpoint.address && !made.confirmedBy.includes(agent));
-    const unconfirmed = [...new Set(silent.map(partyOfMember))];
+    const unconfirmed = partiesOf(silent);
     setFile({ href: URL.createObjectURL(made), unconfirmed, hasTimestamp: made.timestamp !== undefined, fingerprint });
   }
 
   function offer({ href, unconfirmed, hasTimestamp, fingerprint }: ExportedFile): ReactNode[] {
+    // A member chooses her name, and must not push the extension out of it.
+    const download = `${safeFileName(name.slice(0, NAME_LENGTH_MAX))}.jsonl`;
     // Links, because a browser blocks a window that opens long after the click.
-    const save = { className: "conclave-action conclave-primary", href, download: safeFileName(`${name}.jsonl`) };
+    const save = { className: "conclave-action conclave-primary", href, download };
     const check = { className: "conclave-action", href: `${verifyUrl}#${href}`, target: "_blank" };
     return [
       h("p", {}, words.exported),

@@ -24,6 +24,8 @@ interface PostProps {
   /** The post in the history, if it has got further signatures since the row was made. */
   readonly laterEntry: HistoryEntry | undefined;
   readonly repliedTo: Row | "not-shown" | undefined;
+  readonly isCrossed: boolean;
+  readonly isReplaced: boolean;
   /** Whether the post above has the same author. */
   readonly continues: boolean;
   /** Only the last post is a stop for the Tab key. The arrow keys reach the others. */
@@ -106,6 +108,8 @@ function PostItem(props: PostProps): ReactNode {
       // Until a post is certified, a dishonest author can still replace its files.
       row.files.map((file, index) => h(PostFile, { key: `${row.hash} ${index}`, file, show })),
     ),
+    props.isCrossed && h("p", { className: "conclave-hint" }, words.crossed),
+    props.isReplaced && h("p", { className: "conclave-alert" }, words.replaced),
     row.isRetired && h("p", { className: "conclave-caution" }, words.fromRetired),
     h(
       "details",

@@ -33,7 +33,8 @@ export class Presenter {
 
   /** A user chooses her id, and often her name too. */
   name(party: Party): string {
-    return markHidden(this.words.party(party));
+    const name = this.words.party(party);
+    return markHidden(name === this.words.you ? party : name);
   }
 
   list(names: readonly string[]): string {
@@ -94,6 +95,3 @@ export function withStyles(element: HTMLElement | null): void {
   adoptStyles(element, VALUE_STYLES);
   adoptStyles(element, CHAT_STYLES);
 }
-
-/** Text that only screen readers get. */
-export const unseen = (text: string): ReactNode => h("span", { className: "conclave-unseen" }, text);

@@ -5,11 +5,16 @@
 
 /** A reader this close to the end follows new posts. */
 const END_PIXELS = 40;
+/** A browser scrolls by whole pixels. */
+const ROUNDING_PIXELS = 4;
+/** Screen readers are told of no post for this long after a whole page was added. */
+const QUIET_MS = 1_000;
 
 export class Scroller {
   readonly #element: HTMLElement;
   #isFollowing = true;
   #lastTop = 0;
+  #quietUntil = 0;
   /** The first post's text, and where it was in the content. */
   #anchor: { readonly element: Element; readonly offset: number } | undefined;
 
@@ -17,16 +22,44 @@ export class Scroller {
     this.#element = element;
   }
 
-  /** It is not if the tab is in the background, or if a phone shows the list in its place. */
-  get isOnScreen(): boolean {
-    return !this.#element.ownerDocument.hidden && this.#element.clientHeight > 0;
+  get isFollowing(): boolean {
+    return this.#isFollowing;
   }
 
-  /** How many posts begin above the lower edge. */
+  /** It is not if the tab is in the background, if a phone shows the list in its place, or if it lies outside the window. */
+  get isOnScreen(): boolean {
+    const { top, bottom, left, right, height } = this.#element.getBoundingClientRect();
+    const isInWindow = top < innerHeight && bottom > 0 && left < innerWidth && right > 0;
+    return !this.#element.ownerDocument.hidden && height > 0 && isInWindow;
+  }
+
+  /** How many posts end above the lower edge of what the window shows. */
   get reached(): number {
     const posts = [...this.#element.querySelectorAll(".conclave-bubble")];
-    const { bottom } = this.#element.getBoundingClientRect();
-    return posts.findLastIndex((post) => post.getBoundingClientRect().top < bottom) + 1;
+    const edge = Math.min(this.#element.getBoundingClientRect().bottom, innerHeight) + ROUNDING_PIXELS;
+    return posts.findLastIndex((post) => post.getBoundingClientRect().bottom <= edge) + 1;
+  }
+
+  /** Calls `onResize` when the chat or its content has another size, and `onMove` when another part of it may be visible. */
+  watch(onResize: () => void, onMove: () => void): () => void {
+    const element = this.#element;
+    const stopping = new AbortController();
+    const options = { signal: stopping.signal, passive: true, capture: true };
+    const onScroll = (): void => (this.#onScroll(), onMove());
+    // The page around the chat can scroll too. An event inside a shadow root does not reach the document.
+    for (const target of [element, element.ownerDocument]) target.addEventListener("scroll", onScroll, options);
+    element.ownerDocument.addEventListener("visibilitychange", onResize, options);
+    // The DOM of a test runner may have no observers.
+    if (typeof ResizeObserver === "undefined") return () => stopping.abort();
+    const sizes = new ResizeObserver(onResize);
+    for (const box of [element, ...element.children]) sizes.observe(box);
+    const places = new IntersectionObserver(onMove, { threshold: [0, 1] });
+    places.observe(element);
+    return () => {
+      stopping.abort();
+      sizes.disconnect();
+      places.disconnect();
+    };
   }
 
   /** Scrolls to the end, and stays there as posts arrive. */
@@ -44,12 +77,12 @@ export class Scroller {
   keepPlace(): void {
     const element = this.#element;
     // The person may have scrolled, and its event may still be on its way.
-    this.onScroll();
+    this.#onScroll();
     const first = element.querySelector(".conclave-bubble");
     const anchor = this.#anchor?.element.isConnected ? this.#anchor : undefined;
     const hasOlderPosts = anchor !== undefined && anchor.element !== first;
-    // Screen readers must not read out a whole page of old posts.
-    element.setAttribute("aria-live", anchor === undefined || hasOlderPosts ? "off" : "polite");
+    if (hasOlderPosts || (anchor === undefined && first !== null)) this.#quietUntil = performance.now() + QUIET_MS;
+    element.setAttribute("aria-live", performance.now() < this.#quietUntil ? "off" : "polite");
     if (this.#isFollowing) element.scrollTop = element.scrollHeight;
     else if (hasOlderPosts) element.scrollTop += this.#offsetOf(anchor.element) - anchor.offset;
     this.#anchor = first === null ? undefined : { element: first, offset: this.#offsetOf(first) };
@@ -66,7 +99,7 @@ export class Scroller {
     this.#lastTop = element.scrollTop;
   }
 
-  onScroll(): void {
+  #onScroll(): void {
     const { scrollTop } = this.#element;
     // Only a move upwards ends following. The end also moves away when the list grows.
     if (this.#isAtEnd) this.#isFollowing = true;

@@ -7,12 +7,12 @@ const COMMON = `
 :where(.conclave-chat, .conclave-conversations) {
   box-sizing: border-box; min-width: 0; color: var(--_text); font-size: 0.9375rem; line-height: 1.45; text-align: start; overflow-wrap: anywhere;
 }
-:is(.conclave-chat, .conclave-conversations) :where(*, ::before) { box-sizing: border-box; }
-:is(.conclave-chat, .conclave-conversations) :where(h2, p, ol, ul, li, details) { margin: 0; padding: 0; list-style: none; }
+:where(.conclave-chat, .conclave-conversations) :where(*) { box-sizing: border-box; }
+.conclave-items, .conclave-items > li { margin: 0; padding: 0; list-style: none; }
+:is(.conclave-export, .conclave-notice, .conclave-unsent, .conclave-buttons, .conclave-post, .conclave-bubble) > :is(p, details) { margin: 0; }
 :is(.conclave-chat, .conclave-conversations) :focus-visible { outline: 2px solid; outline-color: var(--_accent); outline-offset: -2px; }
-.conclave-unseen { position: absolute; width: 1px; height: 1px; overflow: hidden; clip-path: inset(50%); white-space: nowrap; }
 .conclave-hint { color: var(--_quiet); font-size: 0.8125rem; }
-.conclave-alert { color: var(--_danger); font-size: 0.8125rem; }
+.conclave-alert { margin: 0; color: var(--_danger); font-size: 0.8125rem; }
 .conclave-caution { color: var(--_warning); font-size: 0.8125rem; }
 
 .conclave-buttons { display: flex; flex-wrap: wrap; gap: 0.375rem; align-items: center; }
@@ -52,6 +52,7 @@ const COMMON = `
 `;
 
 const LIST = `
+:where(.conclave-conversations) { min-height: 0; overflow-y: auto; }
 .conclave-conversations > :is(p, .conclave-action) { margin: 0.75rem 0.625rem; }
 .conclave-line {
   position: relative; display: grid; grid-template-columns: 2.25rem minmax(0, 1fr) auto; gap: 0 0.625rem; align-items: center; width: 100%; margin: 0;
@@ -67,6 +68,7 @@ const LIST = `
 .conclave-badge {
   justify-self: end; padding: 0 0.45rem; border-radius: 1rem; background: var(--_accent); color: var(--_background); font-size: 0.75rem; font-weight: 600;
 }
+.conclave-badge > span { position: absolute; width: 1px; height: 1px; overflow: hidden; clip-path: inset(50%); white-space: nowrap; }
 `;
 
 const FRAME = `
@@ -78,11 +80,11 @@ const FRAME = `
 .conclave-chat > .conclave-choose { gap: 0.75rem; align-items: center; justify-content: center; min-height: 12rem; padding: 1rem; color: var(--_quiet); }
 .conclave-bar { flex: none; display: flex; gap: 0.625rem; align-items: center; min-height: 3.5rem; padding: 0.25rem 1rem; border-bottom: 1px solid var(--_line); }
 .conclave-bar > div:has(> h2) { flex: 1; min-width: 0; }
-.conclave-bar h2 { color: inherit; font: inherit; font-size: 1rem; line-height: 1.35; letter-spacing: normal; }
+.conclave-bar h2 { margin: 0; padding: 0; border: 0; color: inherit; font: inherit; font-size: 1rem; line-height: 1.35; letter-spacing: normal; }
 /* The person must know who reads her posts. */
 .conclave-bar .conclave-names { white-space: normal; }
 @media (max-width: 30rem) { .conclave-bar > .conclave-faces { display: none; } .conclave-bar .conclave-names { font-size: 0.875rem; } }
-.conclave-bar h2 + p { overflow: hidden; color: var(--_quiet); font-size: 0.8125rem; text-overflow: ellipsis; white-space: nowrap; }
+.conclave-bar h2 + p { margin: 0; overflow: hidden; color: var(--_quiet); font-size: 0.8125rem; text-overflow: ellipsis; white-space: nowrap; }
 .conclave-export:not(:empty) {
   display: grid; gap: 0.5rem; min-height: 0; padding: 0.75rem 1rem; overflow-y: auto;
   border-bottom: 1px solid var(--_line); background: var(--_sunken); font-size: 0.8125rem;
@@ -95,6 +97,7 @@ const FRAME = `
   background: color-mix(in srgb, var(--_tone, var(--_warning)) 12%, var(--_background)); font-size: 0.8125rem;
 }
 .conclave-notice > p { flex: 1 12rem; overflow: hidden; }
+.conclave-notice > small { width: 100%; color: var(--_quiet); }
 .conclave-notice:is([data-kind="error"], [data-kind="changedKey"]) { --_tone: var(--_danger); }
 .conclave-notice:is([data-kind="ended"], [data-kind="elsewhere"], [data-kind="opening"], [data-kind="awaited"]) { --_tone: var(--_quiet); }
 `;
@@ -138,15 +141,15 @@ const POSTS = `
   border-radius: var(--_radius); color: var(--_quiet); font-size: 0.75rem; list-style: none; cursor: pointer;
 }
 .conclave-receipt::-webkit-details-marker { display: none; }
-[data-mine] .conclave-receipt { flex-direction: row-reverse; margin-inline-start: auto; }
+.conclave-post[data-mine] .conclave-receipt { flex-direction: row-reverse; margin-inline-start: auto; }
 .conclave-time { margin-inline-end: 0.5rem; }
 .conclave-outcome { color: var(--_warning); }
 .conclave-receipt:hover .conclave-outcome { text-decoration: underline; }
-[data-status="certified"] .conclave-outcome { color: var(--_accent); }
-[data-status="certified"] .conclave-outcome::before { content: "✓ " / ""; }
-[data-status="failed"] .conclave-outcome { color: var(--_danger); }
+.conclave-post[data-status="certified"] .conclave-outcome { color: var(--_accent); }
+.conclave-post[data-status="certified"] .conclave-outcome::before { content: "✓ "; content: "✓ " / ""; }
+.conclave-post[data-status="failed"] .conclave-outcome { color: var(--_danger); }
 .conclave-steps { display: none; gap: 0.5rem; }
-[open] > .conclave-receipt .conclave-steps { display: flex; }
+.conclave-post [open] > .conclave-receipt .conclave-steps { display: flex; }
 .conclave-steps > * { display: flex; gap: 1px; align-items: center; }
 .conclave-steps > * > span:first-child { margin-inline-end: 0.2rem; }
 

@@ -6,7 +6,7 @@ import type { ConversationSnapshot, Row } from "../conversations/rules/types.js"
 import type { ConversationActions } from "../conversations/types.js";
 import { Post, type Signer } from "./post.js";
 import type { Presenter } from "./presenter.js";
-import { repliedTo } from "./rules/post.js";
+import { isCrossed, repliedTo } from "./rules/post.js";
 import { button } from "./task.js";
 import { useLateSigners } from "./use_late_signers.js";
 import type { ReadingState } from "./use_reading.js";
@@ -38,6 +38,8 @@ export function Timeline({ address, own, view, reading, renderDetails, renderAft
       row,
       laterEntry: row.entry && later.get(row.entry.position),
       repliedTo: repliedTo(rows, index),
+      isCrossed: isCrossed(rows, index),
+      isReplaced: reading.isReplaced(row),
       continues: rows[index - 1]?.author === row.author && !isFirstNew && !asides[index - 1],
       isLast: index === rows.length - 1,
       members,
@@ -86,7 +88,7 @@ export function Timeline({ address, own, view, reading, renderDetails, renderAft
     h(
       "div",
       { ref: reading.ref, className: "conclave-scroller", "aria-busy": isLoading, ...log },
-      h("div", {}, top, h("ol", { onKeyDown }, items)),
+      h("div", {}, top, h("ol", { className: "conclave-items", onKeyDown }, items)),
     ),
     reading.unseen > 0 &&
       button(

@@ -3,8 +3,11 @@ import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "react";
 import type { ConversationSnapshot, Row } from "../conversations/rules/types.js";
 import type { ConversationActions } from "../conversations/types.js";
 import { useEndpoint } from "../react/provider.js";
-import { Reading } from "./rules/reading.js";
+import { hasBuriedPosts, Reading } from "./rules/reading.js";
 import { Scroller } from "./scroller.js";
+
+/** Another member chooses how many unread posts there are. */
+const UNREAD_PAGES_MAX = 9;
 
 export interface ReadingState {
   /** The `ref` of the element that scrolls. Its one child has the posts. */
@@ -14,11 +17,22 @@ export interface ReadingState {
   /** How many posts of others lie below what the person has seen. */
   readonly unseen: number;
   readonly firstNew: string | undefined;
+  readonly isReplaced: (row: Row) => boolean;
   /** Call this when the person has sent a post. */
   readonly onAnswer: () => void;
 }
 
-export function useReading({ rows, unread, markRead }: ConversationSnapshot & ConversationActions): ReadingState {
+/** Loads older pages while they have unread posts. Returns whether it is still doing so. */
+function useUnreadPages(view: ConversationSnapshot & ConversationActions): boolean {
+  const [pages, setPages] = useState(0);
+  const isDue = hasBuriedPosts(view) && pages < UNREAD_PAGES_MAX;
+  useEffect(() => void (isDue && view.loadOlder().then(() => setPages(pages + 1))), [isDue, pages]);
+  return isDue;
+}
+
+export function useReading(view: ConversationSnapshot & ConversationActions): ReadingState {
+  const { rows, unread, markRead } = view;
+  const isLoadingUnread = useUnreadPages(view);
   const [element, ref] = useState<HTMLElement | null>(null);
   const scroller = useMemo(() => (element === null ? undefined : new Scroller(element)), [element]);
   const [reading, setReading] = useState(new Reading());
@@ -27,7 +41,7 @@ export function useReading({ rows, unread, markRead }: ConversationSnapshot & Co
   useLayoutEffect(() => {
     if (element === null || scroller === undefined) return undefined;
     const look = (): void => {
-      if (!scroller.isOnScreen) return setReading(reading.hide());
+      if (isLoadingUnread || !scroller.isOnScreen) return setReading(reading.hide());
       // The line "New" decides where the chat scrolls, and only then is it known what she sees.
       const shown = reading.show(rows);
       setReading(shown === reading ? reading.see(rows, scroller.reached) : shown);
@@ -36,18 +50,11 @@ export function useReading({ rows, unread, markRead }: ConversationSnapshot & Co
     scroller.keepPlace();
     const line = revealed.current === reading.firstNew ? null : element.querySelector(".conclave-first-new");
     revealed.current = reading.firstNew;
-    if (line !== null) scroller.reveal(line);
+    if (line !== null && scroller.isFollowing) scroller.reveal(line);
     look();
 
-    const stopping = new AbortController();
-    const { signal } = stopping;
-    element.addEventListener("scroll", () => (scroller.onScroll(), look()), { signal, passive: true });
-    element.ownerDocument.addEventListener("visibilitychange", update, { signal });
-    // The DOM of a test runner may have no observer.
-    const sizes = typeof ResizeObserver === "undefined" ? undefined : new ResizeObserver(update);
-    for (const box of [element, ...element.children]) sizes?.observe(box);
-    return () => (stopping.abort(), sizes?.disconnect());
-  }, [element, scroller, rows, reading]);
+    return scroller.watch(update, look);
+  }, [element, scroller, rows, reading, isLoadingUnread]);
 
   const seen = useMemo(() => reading.seenOf(rows), [reading, rows]);
   const log = useEndpoint()?.log;
@@ -55,13 +62,15 @@ export function useReading({ rows, unread, markRead }: ConversationSnapshot & Co
   const isDue = seen.some(({ isUnread }) => isUnread) || (unread > 0 && seen.length === rows.length);
   useEffect(() => {
     // After a failure the rows stay unread, which the list shows.
-    if (isDue && log && scroller?.isOnScreen) markRead(seen).catch(log.onFailure("marking posts as read"));
+    if (isDue && !isLoadingUnread && log && scroller?.isOnScreen)
+      markRead(seen).catch(log.onFailure("marking posts as read"));
     return undefined;
-  }, [isDue, log, seen, reading]);
+  }, [isDue, isLoadingUnread, log, seen, reading]);
 
   function onAnswer(): void {
     setReading(reading.answer());
     scroller?.follow();
   }
-  return { ref, scroller, seen, unseen: reading.unseenIn(rows), firstNew: reading.firstNew, onAnswer };
+  const isReplaced = (row: Row): boolean => reading.isReplaced(row);
+  return { ref, scroller, seen, unseen: reading.unseenIn(rows), firstNew: reading.firstNew, isReplaced, onAnswer };
 }

@@ -69,6 +69,10 @@ export interface ChatWords {
   readonly authorsDate: (time: string) => string;
   /** Quotes the post that a reply answers. The `text` is missing if that post is not loaded. */
   readonly inReplyTo: (text: string | undefined) => string;
+  /** Marks a post that is no answer to the one above it, by its author's word. The report on an export says so too. */
+  readonly crossed: string;
+  /** Warns that a dishonest author has replaced a text that the person had seen, before it was certified. */
+  readonly replaced: string;
   /** Warns of a post from a retired or suspended device. */
   readonly fromRetired: string;
 
@@ -82,8 +86,10 @@ export interface ChatWords {
   readonly attach: string;
   /** For a text of more than about 32,000 bytes. */
   readonly tooLong: string;
-  /** Stands before the reason why a post was not stored. */
+  /** Stands before the reason why a post was not stored, and marks its conversation in the list. */
   readonly notSent: string;
+  /** For a post of which it is not known whether it was stored. */
+  readonly maybeSent: string;
   /** The button that takes a file out of the next post. */
   readonly remove: string;
   /** The button that saves a post's file. */
@@ -128,6 +134,8 @@ export interface ChatWords {
   readonly elsewhere: string;
   /** The conversation takes no further posts. */
   readonly ended: string;
+  /** The endpoint was opened with `readOnly`. */
+  readonly readOnly: string;
   /** This device is retired. */
   readonly retired: string;
   /** These members have shown a second key. */
@@ -187,7 +195,8 @@ export const CHAT_WORDS: ChatWords = {
   quorum: (needed, members) => `Posts need ${needed} of ${members} members`,
   posts: "Posts",
   postsKeys: "Tab goes to the newest post. The up and down arrows go to the others, and Enter shows who has signed.",
-  beginning: "The conversation begins here. Every member signs and keeps each post, so nobody can edit or delete one.",
+  beginning:
+    "The conversation begins here. The members sign and keep each post. Once it is certified, nobody can edit or delete it.",
   older: "Show older posts",
   firstNew: "New",
   newPosts: (count) => (count === 1 ? "1 new post" : `${count} new posts`),
@@ -203,6 +212,8 @@ export const CHAT_WORDS: ChatWords = {
   storedBy: (names) => `Stored by ${names || "nobody yet"}`,
   authorsDate: (time) => `author’s date: ${time}`,
   inReplyTo: (text) => (text === undefined ? "In reply to a post that is not shown" : `In reply to “${text}”`),
+  crossed: "Its author had not seen the last post above.",
+  replaced: "Its author has changed this post since you saw it. Read it again.",
   fromRetired: "This came from a device that is retired or suspended. Somebody else may have written it.",
 
   message: "Message",
@@ -211,6 +222,7 @@ export const CHAT_WORDS: ChatWords = {
   attach: "Attach a file",
   tooLong: "This text is too long for one post. Send it in parts, or as a file.",
   notSent: "Not sent.",
+  maybeSent: "This may have been sent. Look for it above before you send it again.",
   remove: "Remove",
   download: "Download",
   cancel: "Cancel",
@@ -219,7 +231,8 @@ export const CHAT_WORDS: ChatWords = {
 
   export: "Export",
   exporting: "Asking the members to confirm where the history ends…",
-  exported: "Anybody can check this file. It is not encrypted, and does not contain the attached files.",
+  exported:
+    "Anybody can check this file. It has the certified posts, without their attached files, and is not encrypted.",
   unconfirmed: (names) => `${names} did not confirm where the history ends.`,
   noTimestamp: "The server did not sign the file’s time.",
   fingerprint: "The check asks for this server’s fingerprint:",
@@ -228,12 +241,13 @@ export const CHAT_WORDS: ChatWords = {
   close: "Close",
 
   opening: "Checking your stored posts. You can send in a moment.",
-  offline: "The server cannot be reached. Your posts are sent when it is back.",
+  offline: "The server cannot be reached. Posts marked “Sending” leave when it is back.",
   paused: "The members are comparing their histories. New posts wait until that is done.",
   awaited: (names) => `Waiting for ${names}.`,
   memberFull: (names) => `${names} must allow more posts first.`,
   elsewhere: "This conversation is on another of your devices. Its posts stay on the devices that signed them.",
   ended: "This conversation has ended. Its posts stay on the devices that signed them.",
+  readOnly: "You can read this conversation here, but not write.",
   retired: "This device is retired. You can read and export its posts, but not write.",
   changedKey: (names) =>
     `${names} has shown another key than before. Somebody else may read and write under that name.`,

@@ -19,7 +19,7 @@ import {
   latestAfter,
   sortingTime,
 } from "./rules/list.js";
-import { isOwn, partyOfMember } from "./rules/membership.js";
+import { isOwn, partiesOf } from "./rules/membership.js";
 import type { ConversationSummary, Row } from "./rules/types.js";
 import type { Services } from "./services.js";
 import { type Reading, Timeline } from "./timeline.js";
@@ -190,7 +190,7 @@ class Line {
     if (others.length === 0 || (reading !== undefined && hasOnlySignals(reading))) return undefined;
     return {
       ...addressesOf(address, endpoint.address),
-      members: [...new Set(others.map(partyOfMember))],
+      members: partiesOf(others),
       last,
       unread: reading?.unread ?? 0,
       isInvitation: invitations.has(address),

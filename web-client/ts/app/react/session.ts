@@ -6,6 +6,7 @@
 import { closingOf, type Endpoint, startTimer } from "../../endpoint/index.js";
 import { ConclaveError, invalidOptions, storageFull } from "../../rules/errors.js";
 import type { ConnectionEvent } from "../../rules/events.js";
+import type { AgentAddress } from "../../rules/types.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { isError } from "../../rules/util/kinds.js";
 import { backoffMs } from "../../rules/util/time.js";
@@ -39,10 +40,20 @@ export class Session {
   #failures = 0;
   /** What the last attempt opened. It stays after its end, because another user may be logged in by the time of a reset. */
   #opened: Endpoint | undefined;
+  #lastAddress: AgentAddress | undefined;
   #resetting: Promise<void> | undefined;
 
   constructor(opener: Opener) {
     this.#opener = opener;
+  }
+
+  /** The agent that was open or readable last. It stays after a failure. */
+  get lastAddress(): AgentAddress | undefined {
+    return this.#lastAddress;
+  }
+
+  get isStarted(): boolean {
+    return this.#cancel !== undefined;
   }
 
   readonly get = (): SessionState => this.#state;
@@ -137,6 +148,7 @@ export class Session {
 
   #set(state: SessionState): void {
     this.#state = state;
+    this.#lastAddress = (state.status === "opening" ? state.early : state.endpoint)?.address ?? this.#lastAddress;
     for (const listener of [...this.#listeners]) listener();
   }
 }

@@ -25,7 +25,7 @@ test("no order of typing, sending, failing and retrying loses or doubles a word 
         if (action === "type" || action === "attach") written.push(`w${at}`);
         if (action === "type") draft = draft.edit({ text: `${draft.text} w${at}` }, []);
         if (action === "attach") draft = draft.edit({ files: [...draft.files, { name: `w${at}` }] }, []);
-        if (action === "submit") start(draft.submit());
+        if (action === "submit") start(draft.submit([]));
         if (action === "retry") start(draft.retry(id));
         if (action === "takeBack") draft = draft.takeBack(id);
         const [ended] = action === "fail" || action === "store" ? calls.splice(choice, 1) : [];
@@ -43,7 +43,7 @@ test("no order of typing, sending, failing and retrying loses or doubles a word 
 });
 
 test("a failure leaves the field alone, and taking the post back puts it before the new text", () => {
-  const { draft, post } = typed("first").submit();
+  const { draft, post } = typed("first").submit([]);
   const failed = draft.edit({ text: "second" }, []).update(post.id, FAILED);
   assert.equal(failed.text, "second");
   assert.equal(failed.takeBack(post.id).text, "first\nsecond");
@@ -51,13 +51,19 @@ test("a failure leaves the field alone, and taking the post back puts it before 
 
 test("a post follows the rows that were seen at its first letter", () => {
   const begun = typed("Ye", ["question"]);
-  assert.deepEqual(begun.edit({ text: "Yes" }, ["question", "invoice"]).submit().post.shown, ["question"]);
+  assert.deepEqual(begun.edit({ text: "Yes" }, ["question", "invoice"]).submit([]).post.shown, ["question"]);
   const again = begun.edit({ text: "" }, []).edit({ text: "No" }, ["question", "invoice"]);
-  assert.deepEqual(again.submit().post.shown, ["question", "invoice"]);
+  assert.deepEqual(again.submit([]).post.shown, ["question", "invoice"]);
+});
+
+test("neither a leftover space nor a letter typed while the view loads fixes what a post follows", () => {
+  const afterSpace = typed(" ").edit({ text: " Yes" }, ["question"]);
+  const whileLoading = new Draft().edit({ text: "Yes" }, undefined);
+  for (const draft of [afterSpace, whileLoading]) assert.deepEqual(draft.submit(["question"]).post.shown, ["question"]);
 });
 
 test("blanks are not sent, and the longest text that is offered fits into a post", () => {
-  assert.equal(typed(" \n").submit(), undefined);
+  assert.equal(typed(" \n").submit([]), undefined);
   let length = 32_768;
   while (!typed("x".repeat(length)).canSubmit) length -= 1;
   assert.ok(length > 32_000);

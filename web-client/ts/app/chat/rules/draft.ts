@@ -21,11 +21,12 @@ export interface UnsentPost {
     | { readonly kind: "failed"; readonly error: unknown };
 }
 
-type Field = Pick<UnsentPost, "text" | "files" | "shown">;
+/** `shown` is missing until the person has begun to write in a conversation that has loaded. */
+type Field = Pick<UnsentPost, "text" | "files"> & { readonly shown: readonly Row[] | undefined };
 
-const EMPTY: Field = { text: "", files: [], shown: [] };
+const EMPTY: Field = { text: "", files: [], shown: undefined };
 
-const isEmpty = ({ text, files }: Field): boolean => text === "" && files.length === 0;
+const isBlank = ({ text, files }: Field): boolean => text.trim() === "" && files.length === 0;
 
 /** What a person has written in one conversation, until it is stored. Each change returns a new draft. */
 export class Draft {
@@ -49,7 +50,7 @@ export class Draft {
 
   /** Whether there is nothing to lose. */
   get isEmpty(): boolean {
-    return isEmpty(this.#field) && this.unsent.length === 0;
+    return isBlank(this.#field) && this.unsent.length === 0;
   }
 
   get isTooLong(): boolean {
@@ -57,20 +58,21 @@ export class Draft {
   }
 
   get canSubmit(): boolean {
-    return (this.text.trim() !== "" || this.files.length > 0) && !this.isTooLong;
+    return !isBlank(this.#field) && !this.isTooLong;
   }
 
   /** `seen` counts only for the first edit: a post that arrives an instant before the Enter key is not what "yes" answers. */
-  edit(change: Partial<Pick<Field, "text" | "files">>, seen: readonly Row[]): Draft {
-    const shown = isEmpty(this.#field) ? seen : this.#field.shown;
+  edit(change: Partial<Pick<Field, "text" | "files">>, seen: readonly Row[] | undefined): Draft {
+    const shown = isBlank(this.#field) ? seen : (this.#field.shown ?? seen);
     return new Draft({ ...this.#field, ...change, shown }, this.unsent, this.#nextId);
   }
 
   /** Empties the field, and returns the post to send. A second call finds nothing to send. */
-  submit(): { draft: Draft; post: UnsentPost } | undefined {
+  submit(seen: readonly Row[]): { draft: Draft; post: UnsentPost } | undefined {
     if (!this.canSubmit) return undefined;
     const text = this.text.trim() === "" ? "" : this.text;
-    const post: UnsentPost = { ...this.#field, text, id: this.#nextId, state: { kind: "sending" } };
+    const { files, shown = seen } = this.#field;
+    const post: UnsentPost = { text, files, shown, id: this.#nextId, state: { kind: "sending" } };
     return { draft: new Draft(EMPTY, [...this.unsent, post], this.#nextId + 1), post };
   }
 

@@ -51,6 +51,7 @@ test("a final state is never shown as a wait, and takes no post", () => {
   assertStates([
     [{ ...AWAITED, status: "offline", isEnded: true }, "ended", "closed"],
     [{ ...AWAITED, isEndedByApp: true }, "ended", "closed"],
+    [{ status: "offline", warnings: { isReadOnly: true } }, "readOnly", "closed"],
     [ELSEWHERE, "elsewhere", "closed"],
     [{ ...ELSEWHERE, isEndedByApp: true }, "ended", "closed"],
     [{ ...AWAITED, status: "retired", failure: retired, isEnded: true }, "retired", "closed"],
@@ -60,6 +61,7 @@ test("a final state is never shown as a wait, and takes no post", () => {
 
 test("a chat warns only of its own members and its own conversation", () => {
   const state = {
+    connection: { detail: null },
     keyChanges: [{ address: "agent:bob" }, { address: "agent:zoe" }],
     quotas: [{ kind: "member-full", address: "agent:zoe", member: "agent:zoe" }],
     conversations: [{ address: "agent:zoe" }],
@@ -67,8 +69,14 @@ test("a chat warns only of its own members and its own conversation", () => {
   assert.deepEqual(
     ["agent:bob", "agent:zoe"].map((address) => warningsOf(state, address, "agent:own")),
     [
-      { changedKeys: ["agent:bob"], fullMembers: [], isPaused: false },
-      { changedKeys: ["agent:zoe"], fullMembers: ["agent:zoe"], isPaused: true },
+      { changedKeys: ["agent:bob"], fullMembers: [], isPaused: false, isReadOnly: false, offlineReason: null },
+      {
+        changedKeys: ["agent:zoe"],
+        fullMembers: ["agent:zoe"],
+        isPaused: true,
+        isReadOnly: false,
+        offlineReason: null,
+      },
     ],
   );
 });

@@ -7,8 +7,8 @@ import { hasCode } from "../../../rules/errors.js";
 import type { EndpointState } from "../../../rules/events.js";
 import type { Address, AgentAddress } from "../../../rules/types.js";
 import { membersOf } from "../../conversations/rules/address.js";
-import { partyOfMember } from "../../conversations/rules/membership.js";
-import type { ConversationMember, ConversationSnapshot } from "../../conversations/rules/types.js";
+import { partiesOf, partyOfMember } from "../../conversations/rules/membership.js";
+import type { ConversationSnapshot } from "../../conversations/rules/types.js";
 
 /** What the endpoint reports about a conversation, besides its view. */
 export interface Warnings {
@@ -18,6 +18,9 @@ export interface Warnings {
   readonly fullMembers: readonly AgentAddress[];
   /** Whether the conversation recovers, and accepts no posts meanwhile. */
   readonly isPaused: boolean;
+  readonly isReadOnly: boolean;
+  /** Why the endpoint is offline, in English. It may be a login that has expired. */
+  readonly offlineReason: string | null;
 }
 
 export function warningsOf(state: EndpointState, address: Address, own: AgentAddress): Warnings {
@@ -28,6 +31,8 @@ export function warningsOf(state: EndpointState, address: Address, own: AgentAdd
       one.kind === "member-full" && one.address === address ? one.member : [],
     ),
     isPaused: state.conversations.some((one) => one.address === address),
+    isReadOnly: state.connection.isReadOnly === true,
+    offlineReason: state.connection.detail,
   };
 }
 
@@ -49,30 +54,31 @@ export type Notice =
         | "elsewhere"
         | "retired"
         | "ended"
+        | "readOnly"
         | "blocked"
         | "full"
         | "newer"
         | "opening"
-        | "offline"
         | "paused";
     }
+  | { readonly kind: "offline"; readonly reason: string | null }
   | { readonly kind: "invitation"; readonly from: Party; readonly preview: string | undefined }
   | { readonly kind: "newDevice"; readonly from: Party; readonly device: AgentAddress }
   | { readonly kind: "changedKey" | "memberFull" | "awaited"; readonly members: readonly Party[] };
 
-const partiesOf = (members: readonly ConversationMember[]): Party[] => [...new Set(members.map(partyOfMember))];
-
 /** The notice of a state that waiting does not change. */
-function finalNotice({ view, connection, isEndedByApp }: ChatFacts): Notice | undefined {
+function finalNotice({ view, warnings, connection, isEndedByApp }: ChatFacts): Notice | undefined {
   if (connection.status === "retired") return { kind: "retired" };
   if (hasCode(view.error, "not-a-member")) return { kind: isEndedByApp ? "ended" : "elsewhere" };
-  return view.isEnded || isEndedByApp ? { kind: "ended" } : undefined;
+  if (view.isEnded || isEndedByApp) return { kind: "ended" };
+  return warnings.isReadOnly ? { kind: "readOnly" } : undefined;
 }
 
 /** Why posts are not certified now. Each reason explains those after it, so one is enough. */
 function waitNotice({ view, warnings, connection }: ChatFacts): Notice | undefined {
   const { status } = connection;
-  if (status === "opening" || status === "offline") return { kind: status };
+  if (status === "opening") return { kind: status };
+  if (status === "offline") return { kind: status, reason: warnings.offlineReason };
   const full = partiesOf(view.members.filter(({ agent }) => warnings.fullMembers.includes(agent)));
   if (full.length > 0) return { kind: "memberFull", members: full };
   const awaited = partiesOf(view.members.filter(({ isAwaited }) => isAwaited));

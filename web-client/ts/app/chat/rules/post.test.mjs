@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { outcomeOf, repliedTo, shortened, timesOf } from "./post.ts";
+import { withContext } from "../../../rules/content/context.ts";
+import { isCrossed, outcomeOf, repliedTo, shortened, timesOf } from "./post.ts";
 
 test("another member's date is never shown as the time of her post", () => {
   const HOUR = 3_600_000;
@@ -26,6 +27,17 @@ test("a reply names its post, unless that stands right above", () => {
     rows.map((_, index) => repliedTo(rows, index)),
     [undefined, undefined, rows[0], "not-shown"],
   );
+});
+
+test("a yes that names an older post than the one above it is marked", () => {
+  const [first, second] = ["A", "B"].map((letter) => `pit_${letter.repeat(42)}A`);
+  const offers = [first, second].map((hash) => ({ author: "agent:ann", hash }));
+  const yes = (after) => ({ author: "agent:ben", kind: "message", content: withContext("Yes", { at: 1, after }) });
+  assert.deepEqual(
+    [second, first, null].map((after) => isCrossed([...offers, yes(after)], 2)),
+    [false, true, true],
+  );
+  assert.equal(isCrossed([yes(first)], 0), false, "the post that it names may be on an older page");
 });
 
 test("a shortened text does not end in half a character", () => {

@@ -1,4 +1,5 @@
 /** What a chat says about one post besides its text: how far it is signed, which time to believe, and what it answers. Does no I/O. */
+import { readContext } from "../../../rules/content/read.js";
 import type { AgentAddress, HistoryEntry } from "../../../rules/types.js";
 import type { Row } from "../../conversations/rules/types.js";
 
@@ -60,6 +61,18 @@ export function repliedTo(rows: readonly Row[], index: number): Row | "not-shown
   const replyTo = rows[index]?.replyTo;
   if (replyTo === undefined || rows[index - 1]?.hash === replyTo) return undefined;
   return rows.find(({ hash }) => hash === replyTo) ?? "not-shown";
+}
+
+/**
+ * Whether a post says that its author had not seen the last post of another member above it. She could later deny that it answers that
+ * post, so the reader must know.
+ */
+export function isCrossed(rows: readonly Row[], index: number): boolean {
+  const row = rows[index];
+  const after = row?.kind === "message" ? readContext(row.content)?.after : undefined;
+  if (row === undefined || after === undefined) return false;
+  const above = rows.findLastIndex(({ author }, at) => at < index && author !== row.author);
+  return above !== -1 && !rows.slice(above, index).some(({ hash }) => hash === after);
 }
 
 /** The start of a text. It never ends inside a character. */

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Reading } from "./reading.ts";
+import { hasBuriedPosts, Reading } from "./reading.ts";
 
 const row = (key, fields) => ({ key, hash: `hash of ${key}`, mine: false, isUnread: false, ...fields });
 const ROWS = [row("a"), row("b", { isUnread: true }), row("c", { isUnread: true }), row("d", { mine: true })];
@@ -14,9 +14,15 @@ test("a row below the screen is not seen, and scrolling back forgets none", () =
   assert.equal(reading.see(ROWS, 1), reading);
 });
 
-test("a row whose author has replaced its text is not seen", () => {
-  const replaced = ROWS.with(2, row("c", { hash: "another" }));
-  assert.equal(keysOf(new Reading().see(ROWS, 4).seenOf(replaced)), "abd");
+test("a row whose author has replaced its text after it was seen stays marked", () => {
+  const replaced = [...ROWS.with(2, row("c", { hash: "another" })), row("e")];
+  const reading = new Reading().see(ROWS, 4).see(replaced, 5);
+  assert.equal(keysOf(replaced.filter((one) => reading.isReplaced(one))), "c");
+});
+
+test("fifty fillers do not bury an unread post", () => {
+  assert.equal(hasBuriedPosts({ rows: ROWS, unread: 3, hasOlder: true }), true);
+  assert.equal(hasBuriedPosts({ rows: ROWS, unread: 2, hasOlder: true }), false);
 });
 
 test("the line stays while the person reads, moves when she returns, and goes when she answers", () => {

@@ -19,6 +19,9 @@ export interface Viewer {
 
 export const partyOfMember = ({ agent, user }: Member): Party => user ?? agent;
 
+/** A user with two devices among the members counts once. */
+export const partiesOf = (members: readonly Member[]): Party[] => [...new Set(members.map(partyOfMember))];
+
 /** Whether a member is the viewer, or another device of its user. */
 export const isOwn = ({ agent, user }: Member, viewer: Viewer): boolean =>
   agent === viewer.address || (user !== undefined && user === viewer.user);
