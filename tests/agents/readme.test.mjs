@@ -1,4 +1,4 @@
-// Runs the README's samples of an approval and of `serve`. They are apart from samples.test.mjs so that the quick run has them.
+// Runs the READMEs' samples of an approval and of `serve`. They are apart from samples.test.mjs so that the quick run has them.
 // The link is not delayed, because this tests the samples and not the client.
 
 import assert from "node:assert/strict";
@@ -31,7 +31,7 @@ test("the README's approval asks from an `AgentObject`, a device approves, and t
   await stage.start();
   const { approvals, verifyApproval } = await stage.load("@conclave/approvals");
   const dana = await stage.partner(DANA);
-  const call = await stage.startObject("shop", inObject(sampleWith("README.md", "shop.example/quote")));
+  const call = await stage.startObject("shop", inObject(sampleWith("apps/approvals/README.md", "shop.example/quote")));
   await call("start");
 
   async function approve() {

@@ -37,7 +37,6 @@ const EXAMPLES = {
 
 /** Who `endpoint` is, on the pages where it is not Alice. */
 const SPEAKERS = {
-  "README.md": "user:flo",
   "apps/approvals/docs/approvals.md": "desk",
   "docs/conversations.md": "user:fay",
   "docs/login.md": "user:erin@example.org",
@@ -88,17 +87,13 @@ const withMethods = (methods) => `import { ApprovalAgent } from "@conclave/appro
  */
 const SCRIPTS = {
   "README.md": {
-    addressWith: certifiesOffer,
-    "shop.example/quote": ["agents/readme", "the README's approval asks"],
-    "function Requests": ["browser/shown_code", "the README's and the guide's lists show a request, and approve it"],
+    "function Inbox": ["browser/shown_code", "the README's chat shows"],
     "alice.export": ["agents/readme", "the README's two programs talk"],
     "serve(bob": ["agents/readme", "the README's two programs talk"],
   },
   "apps/approvals/README.md": {
-    '"order-17"': async (code) => {
-      await Promise.all([stage.run(code), approve("user:ann", "agent:cashier")]);
-      await stage.prints(/refund \{ euros: 40 \}/);
-    },
+    "shop.example/quote": ["agents/readme", "the README's approval asks"],
+    "function Requests": ["browser/shown_code", "the README's and the guide's lists show a request, and approve it"],
   },
   "docs/agents.md": {
     "clerk.db": (code) =>
@@ -176,6 +171,7 @@ const SCRIPTS = {
   },
   "docs/conversations.md": {
     addressWith: certifiesOffer,
+    onReadable: (code) => stage.run(code).then(() => stage.prints(/\[\]/)),
     "deal.export": async (code, { endpoint }) => {
       const deal = await dealOf(endpoint, await stage.open("user:gus"));
       const file = (await stage.run(code, { deal }))("file");
@@ -357,13 +353,10 @@ const SCRIPTS = {
     },
   },
   "docs/react.md": {
-    "function Inbox": ["browser/shown_code", "the guide's app works in StrictMode"],
+    "function App": ["browser/shown_code", "the guide's app works in StrictMode"],
     "function WriteTo": ["browser/shown_code", "the guide's button finds the address of a conversation"],
-    "console.table": async (code, scope) => {
-      await stage.run(code, scope);
-      await stage.prints(/The contract.*certified/);
-    },
-    onReadable: (code) => stage.run(code).then(() => stage.prints(/\[\]/)),
+    "function GermanChat": ["browser/shown_code", "the guide's chat is translated and restyled"],
+    "function Transcript": ["browser/shown_code", "the README's chat shows"],
   },
   "docs/testing.md": { startApp: ["release/own_worker", "the guide's test passes"] },
   "docs/vite.md": { "import.meta.env": ["release/vite_guide", "two tabs certify a post"] },

@@ -4,11 +4,12 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
+import { assertAccessible } from "../support/accessibility.mjs";
 import { watch } from "../support/browser.mjs";
 import { holdCheck, releaseCheck } from "../support/held_check.mjs";
 import { makeProject, root } from "../support/project.mjs";
 import { controlQuota } from "../support/quota.mjs";
-import { read, sampleWith } from "../support/samples.mjs";
+import { read, samplesOf, sampleWith } from "../support/samples.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
 
@@ -33,11 +34,11 @@ describe("the code that we show", () => {
       .replace(/^for await [^]*/m, (loop) => `(async () => {${loop}})();\nwindow.version = "${version}";`)
       .concat("import.meta.hot.accept();");
 
-  /** The guide's app, with a name in place of a login, and with `version` on its list. */
+  /** The guide's app, with a name in place of a login, and with `version` on its page. */
   const component = (version) =>
-    sampleWith("docs/react.md", "function Inbox")
+    sampleWith("docs/react.md", "function App")
       .replace('url="/conclave"', `url="${suite.deployment.url}" name="reactor" onOpening={globalThis.onOpening}`)
-      .replace("<ul>", `<ul data-version="${version}">`);
+      .replace("<main ", `<main data-version="${version}" `);
 
   before(async () => {
     for (const name of ["react", "react-dom"])
@@ -56,7 +57,7 @@ describe("the code that we show", () => {
       createRoot(document.getElementById("root")).render(<StrictMode><App /></StrictMode>);`,
     );
     project.write("lists.html", html("/lists.jsx"));
-    project.write("Requests.jsx", `${sampleWith("README.md", "function Requests")}export { Requests };`);
+    project.write("Requests.jsx", `${sampleWith("apps/approvals/README.md", "function Requests")}export { Requests };`);
     project.write("Approvals.jsx", sampleWith("apps/approvals/docs/approvals.md", "function Approvals"));
     project.write(
       "lists.jsx",
@@ -182,73 +183,126 @@ describe("the code that we show", () => {
     await readsAlone("alice", first, "new", [first]);
   });
 
+  const field = (page) => page.getByRole("textbox", { name: "Message" });
+  const choose = (page) => page.locator(".conclave-line", { hasText: "bob" }).click();
+  const write = (page, text) =>
+    field(page)
+      .fill(text)
+      .then(() => field(page).press("Enter"));
+  const shows = (page, ...texts) => {
+    const certified = page.locator('[data-status="certified"] .conclave-post-text');
+    return until(texts.join(), async () => String(await certified.allTextContents()) === String(texts));
+  };
+  const isRegistered = (name) => until(`${name} to register`, () => bob.isRegistered(`agent:${name}`));
+
+  /** Opens a page that renders `element` after these imports. */
+  function visitApp(context, name, imports, element) {
+    project.write(`${name}.html`, html(`/${name}.jsx`));
+    project.write(
+      `${name}.jsx`,
+      `import { createRoot } from "react-dom/client";
+      ${imports}
+      createRoot(document.getElementById("root")).render(${element});`,
+    );
+    return visit(context, `${name}.html`);
+  }
+
   test("the guide's app works in StrictMode, in two tabs, after a fast refresh and after the first tab closes", async () => {
     const context = await suite.browser.newContext();
-    const online = (page) => page.getByRole("status").getByText("online").waitFor();
-    const button = (page, unread) => page.getByRole("button", { name: `agent:bob (${unread})` });
-    const shows = (page, ...texts) =>
-      until(texts.join(), async () => String(await page.getByRole("listitem").allTextContents()) === String(texts));
-    const write = async (page, text) => {
-      await page.getByLabel("Message").fill(text);
-      await page.getByLabel("Message").press("Enter");
-    };
     const first = await visit(context, "react.html");
-    await online(first);
+    await first.getByText("No conversations on this device").waitFor();
     const second = await visit(context, "react.html");
-    await online(second);
+    await isRegistered("reactor");
 
     await send("reactor", "hello");
-    await button(first, 1).waitFor();
-    await button(second, 1).click();
-    await button(first, 0).click();
-    // The user types again before the message is stored.
-    await second.getByLabel("Message").fill("hi");
-    await second.getByLabel("Message").evaluate((input) => {
-      input.form.requestSubmit();
-      input.select();
-      document.execCommand("insertText", false, "a draft");
-    });
-    const posts = ["agent:bob: hello (certified)", "You: hi (certified)"];
-    for (const page of [first, second]) await shows(page, ...posts);
-    assert.equal(await second.getByLabel("Message").inputValue(), "a draft");
+    await first.getByText("1 unread").waitFor();
+    await choose(second);
+    await first.getByText("1 unread").waitFor({ state: "hidden" });
+    await choose(first);
+    await write(second, "hi");
+    await field(second).fill("a draft");
+    for (const page of [first, second]) await shows(page, "hello", "hi");
 
     edit("App.jsx", component("new"));
     await first.locator('[data-version="new"]').waitFor();
     await second.locator('[data-version="new"]').waitFor();
-    await shows(first, ...posts);
+    await shows(first, "hello", "hi");
     assert.equal(await first.evaluate(() => window.openings), 1);
     await first.close();
-    await write(second, "still here");
-    await shows(second, ...posts, "You: still here (certified)");
+    await field(second).press("Enter");
+    await shows(second, "hello", "hi", "a draft");
     assert.deepEqual([...first.said, ...second.said], []);
   });
 
-  test("after a reload, the guide's app shows a conversation while its status is still `opening`", async () => {
-    project.write("early.html", html("/early.jsx"));
+  test("after a reload, the guide's app shows a conversation while the store is checked, and keeps a text until it can be stored", async () => {
     project.write("Early.jsx", component("early").replace('name="reactor"', 'name="early-bird" worker={false}'));
-    project.write(
-      "early.jsx",
-      `import { createRoot } from "react-dom/client";
-      import { App } from "./Early.jsx";
-      createRoot(document.getElementById("root")).render(<App />);`,
+    const page = await visitApp(
+      await suite.browser.newContext(),
+      "early",
+      'import { App } from "./Early.jsx";',
+      "<App />",
     );
-    const page = await visit(await suite.browser.newContext(), "early.html");
-    const status = (text) => page.getByRole("status").getByText(text).waitFor();
-    const choose = () => page.getByRole("button", { name: "agent:bob" }).click();
-    await status("online");
+    await isRegistered("early-bird");
     await send("early-bird", "hello");
-    await choose();
-    await page.getByLabel("Message").fill("hi");
-    await page.getByLabel("Message").press("Enter");
-    await page.getByText("You: hi (certified)").waitFor();
+    await choose(page);
+    await write(page, "hi");
+    await shows(page, "hello", "hi");
 
     await page.addInitScript(holdCheck);
     await page.reload();
-    await choose();
-    await page.getByText("agent:bob: hello (certified)").waitFor();
-    await status("opening");
+    await choose(page);
+    await shows(page, "hello", "hi");
+    await write(page, "too early");
+    assert.equal(await field(page).inputValue(), "too early");
+    assert.match(await page.locator(".conclave-notice").textContent(), /^Checking your stored posts/);
     await page.evaluate(releaseCheck);
-    await status("online");
+    await page.getByRole("button", { name: "Send" }).click();
+    await shows(page, "hello", "hi", "too early");
+    assert.deepEqual(page.said, []);
+  });
+
+  test("the README's chat shows a post as unread, until the guide's transcript has marked it", async () => {
+    await using context = await suite.browser.newContext();
+    const props = `url="${suite.deployment.url}" name="reader"`;
+    project.write("Inbox.jsx", sampleWith("README.md", "function Inbox").replace('url="/conclave"', props));
+    project.write("Transcript.jsx", sampleWith("docs/react.md", "function Transcript"));
+    const inbox = await visitApp(context, "inbox", 'import { Inbox } from "./Inbox.jsx";', "<Inbox />");
+    await isRegistered("reader");
+    await send("reader", "hello");
+    await inbox.getByText("1 unread").waitFor();
+
+    const imports = `import { ConclaveProvider } from "@conclave/client/react"; import { Transcript } from "./Transcript.jsx";`;
+    const transcript = `<ConclaveProvider ${props}><Transcript address="agent:bob" /></ConclaveProvider>`;
+    await (await visitApp(context, "transcript", imports, transcript))
+      .getByText("agent:bob: hello (certified)")
+      .waitFor();
+    await inbox.getByText("1 unread").waitFor({ state: "hidden" });
+    await choose(inbox);
+    await shows(inbox, "hello");
+    await assertAccessible(inbox, { except: ["document-title", "html-has-lang"] });
+  });
+
+  test("the guide's chat is translated and restyled, and a wrong address is an error in it", async () => {
+    await using context = await suite.browser.newContext();
+    project.write("German.jsx", sampleWith("docs/react.md", "function GermanChat"));
+    project.write("german.css", samplesOf("docs/react.md", "css")[0].code);
+    const imports = `import { Chat, ConclaveProvider } from "@conclave/client/react";
+      import { GermanChat } from "./German.jsx";
+      import "./german.css";`;
+    const chats = `<GermanChat address="agent:bob" /><Chat address="user:bob" /><Chat address={null} />`;
+    const element = `<ConclaveProvider url="${suite.deployment.url}" name="kundin">${chats}</ConclaveProvider>`;
+    const page = await visitApp(context, "german", imports, element);
+    await page.getByRole("heading", { name: "Bobs Laden" }).waitFor();
+    await page.getByRole("textbox", { name: "Nachricht" }).fill("Guten Tag");
+    await page.keyboard.press("Enter");
+    await page.getByText(/^\d?\d:\d\dBeglaubigt$/).waitFor();
+    const styles = await page.locator(".conclave-bubble").evaluate((bubble) => {
+      const { backgroundColor, borderRadius, fontSize } = getComputedStyle(bubble);
+      return [backgroundColor, borderRadius, fontSize, bubble.closest(".shop-chat").offsetHeight];
+    });
+    assert.deepEqual(styles, ["rgb(102, 51, 153)", "0px", "20px", 384]);
+    assert.match(await page.getByRole("alert").textContent(), /"user:bob" is not the address.*addressWith/);
+    await page.getByText("Choose a conversation").waitFor();
     assert.deepEqual(page.said, []);
   });
 
@@ -302,7 +356,7 @@ describe("the code that we show", () => {
     );
   });
 
-  test("the provider and its hooks render on a server, and open nothing there", async () => {
+  test("the provider, its hooks and the chat render on a server, and open nothing there", async () => {
     const entry = path.join(project.path, "node_modules/@conclave/client/dist/react.js");
     const { ConclaveProvider, useConnection, useConversation, useConversations, useDevices } = await import(entry);
     const [{ createElement }, { renderToString }] = await Promise.all([import("react"), import("react-dom/server")]);
@@ -315,6 +369,12 @@ describe("the code that we show", () => {
       ].join();
     const props = { url: "/conclave", onOpening: assert.fail };
     assert.equal(renderToString(createElement(ConclaveProvider, props, createElement(Page))), "opening,true,true,");
+    const { Chat, ConversationList } = await import(entry);
+    const chat = [
+      createElement(ConversationList, { onSelect: assert.fail }),
+      createElement(Chat, { address: "agent:bob" }),
+    ];
+    assert.match(renderToString(createElement(ConclaveProvider, props, ...chat)), /Loading….*Loading…/);
     assert.throws(() => renderToString(createElement(Page)), /needs a <ConclaveProvider>/);
   });
 

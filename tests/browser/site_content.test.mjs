@@ -14,14 +14,7 @@ const SITE = inCheckout("target/site");
 const ORIGIN = "http://site.invalid";
 
 /** The pages whose TypeScript blocks are complete, apart from an open `endpoint`. */
-const GUIDES = [
-  "README.md",
-  "apps/approvals/docs/approvals.md",
-  "docs/messages.md",
-  "docs/react.md",
-  "docs/login.md",
-  "docs/push.md",
-];
+const GUIDES = ["README.md", "apps/approvals/docs/approvals.md", "docs/messages.md", "docs/login.md", "docs/push.md"];
 
 /** Lists each link in the folder's pages that leads to no file, or to no anchor. */
 function deadLinks(site) {

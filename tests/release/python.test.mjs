@@ -124,8 +124,8 @@ test("the installed package has its types and its licence, and takes at most 25 
   assert.ok(files.some((file) => /^conclave_client.*\/LICENSE$/.test(file)));
 });
 
-test("the first Python sample of the READMEs and of the guide prints its line when Dana approves", async () => {
-  const samples = ["README.md", "apps/python/README.md", "apps/approvals/docs/python.md"].map(
+test("the first Python sample of the README and of the guide prints its line when Dana approves", async () => {
+  const samples = ["apps/python/README.md", "apps/approvals/docs/python.md"].map(
     (page) => samplesOf(page, "python")[0].code,
   );
   const running = samples.map((code) => python(["-c", code]));

@@ -18,12 +18,12 @@ export function buildHome(site) {
   write(site, "/home/picture.css", styles);
   return buildPage(site, "home", "/", {
     picture: before + after,
-    talk: section("Talk among people"),
-    start: section("Make your own app"),
-    approval: section("Ask for approval"),
-    compare: section("Compare approvals"),
-    example: section("Send and receive"),
-    fit: section("Is it for you?"),
+    chat: section("Import the package"),
+    start: section("Run it on your laptop"),
+    deploy: section("Deploy it"),
+    example: section("Agents are members"),
+    compare: section("Compare it"),
+    approvals: section("Approvals"),
     weak: section("Where it is weak"),
   });
 }
