@@ -43,6 +43,7 @@ const CHAT = [
   ["ben", "The bike is yours for 120, with the lights."],
   ["ann", "Would you take 100?"],
   ["ben", "All right. I’ll bring it on Friday."],
+  ["ann", "Deal."],
 ];
 
 async function takeChat(browser) {

@@ -1,5 +1,6 @@
 /** All parts of a chat must write a name, a time or a size in the same way, and in the app's language. This file does that for them. */
 import { createElement as h, type ReactNode, useMemo } from "react";
+import { isAgent, isUser } from "../../rules/addresses.js";
 import { markHidden } from "../../rules/content/hidden.js";
 import type { Party } from "../../rules/content/statement.js";
 import { adoptStyles, VALUE_STYLES } from "../value_view/styles.js";
@@ -18,6 +19,9 @@ export interface ChatAppearance {
   /** Is added to the class of the outer element. */
   readonly className?: string | undefined;
 }
+
+/** A line has little room, and a person matters more than a witness. */
+const usersFirst = (parties: readonly Party[]): Party[] => [...parties.filter(isUser), ...parties.filter(isAgent)];
 
 export class Presenter {
   readonly words: ChatWords;
@@ -47,7 +51,7 @@ export class Presenter {
 
   /** Each name and each tag has an element of its own, so that no name can imitate two names, or a tag. */
   parties(parties: readonly Party[]): ReactNode {
-    const items = parties.map((party) => {
+    const items = usersFirst(parties).map((party) => {
       // A group has its tags beside its posts.
       const tag = parties.length === 1 ? this.words.tag(party) : undefined;
       const name = h("bdi", { translate: "no" }, this.name(party));
@@ -64,7 +68,13 @@ export class Presenter {
   }
 
   faces(parties: readonly Party[]): ReactNode {
-    return h("span", { className: "conclave-faces" }, ...parties.slice(0, 2).map((party) => this.avatar(party)));
+    return h(
+      "span",
+      { className: "conclave-faces" },
+      ...usersFirst(parties)
+        .slice(0, 2)
+        .map((party) => this.avatar(party)),
+    );
   }
 
   /** Gives the day too, unless it is today. */

@@ -47,7 +47,7 @@ const COMMON = `
 .conclave-names { display: block; overflow: hidden; font-weight: 600; text-overflow: ellipsis; white-space: nowrap; }
 .conclave-names > :not(:last-child)::after { content: ", "; color: var(--_quiet); }
 .conclave-names small {
-  padding: 0 0.4rem; border: 1px solid var(--_line); border-radius: 1rem; color: var(--_quiet); font-size: 0.6875rem; font-weight: 400;
+  display: inline; padding: 0 0.4rem; border: 1px solid var(--_line); border-radius: 1rem; color: var(--_quiet); font-size: 0.6875rem; font-weight: 400;
 }
 `;
 

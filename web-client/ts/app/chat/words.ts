@@ -192,7 +192,7 @@ export const CHAT_WORDS: ChatWords = {
   noPosts: "No posts yet",
 
   choose: "Choose a conversation",
-  quorum: (needed, members) => `Posts need ${needed} of ${members} members`,
+  quorum: (needed, members) => `${needed} of ${members} must sign`,
   posts: "Posts",
   postsKeys: "Tab goes to the newest post. The up and down arrows go to the others, and Enter shows who has signed.",
   beginning:
