@@ -5,7 +5,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
-import { verify } from "../../target/client-package/dist/verify.js";
+import { checkExport } from "../../target/client-package/dist/verify.js";
 import { launch, watch } from "../support/browser.mjs";
 import { root, tool } from "../support/project.mjs";
 import { finished, UserMachine } from "../support/release.mjs";
@@ -35,7 +35,7 @@ async function say(page, text, status = "certified") {
 describe("a dispute in the deal room", () => {
   const machine = new UserMachine();
   const errors = [];
-  let app, browser, link, ann, ben, support;
+  let app, browser, link, ann, annsFirst, ben, support;
 
   before(async () => {
     machine.unpack("conclave", "@conclave/client").link("wrangler").link("react").link("react-dom");
@@ -144,7 +144,8 @@ describe("a dispute in the deal room", () => {
 
   test("after a cleared browser the deal goes on, both pages show the old conversation as ended, and support has both", async () => {
     await ben.goto(link);
-    await ann.context().close();
+    annsFirst = ann;
+    await annsFirst.goto("about:blank");
     ann = await signIn(ANN, link);
     await press(ann, "Continue here");
     await say(ann, "I never got a logo.");
@@ -162,8 +163,16 @@ describe("a dispute in the deal room", () => {
     assert.match(second, /ann@example.org is in a new or cleared browser.*I never got a logo/s);
 
     const file = await (await call(ANN, "GET", "/exports/1")).blob();
-    const { verified, posts } = await verify(file, JSON.parse((await file.text()).split("\n")[0]).registryKey);
-    assert.deepEqual([verified, posts.length], [true, 6]);
+    const { verdict, result } = await checkExport(file);
+    assert.deepEqual([verdict, result.posts.length], ["intact", 6]);
+  });
+
+  test("a person who returns to an earlier browser resumes its conversation", async () => {
+    await annsFirst.goto(link);
+    await press(annsFirst, "Continue here");
+    await say(annsFirst, "I have found it.");
+    assert.doesNotMatch(await recordOf("I have found it"), /had ended/);
+    await support.getByRole("heading", { name: "Conversation 2 of 2, ended" }).waitFor();
   });
 
   test("the routes check who calls, and no witness has reported an error", async () => {
@@ -190,7 +199,7 @@ describe("a dispute in the deal room", () => {
   test("a closed deal keeps its record, and a deleted one is gone", async () => {
     await press(support, "Close the deal");
     await support.getByText("It was closed").waitFor();
-    assert.equal(await support.getByRole("listitem").count(), 8);
+    assert.equal(await support.getByRole("listitem").count(), 9);
     await ben.reload();
     await ben.getByText("Support has closed this deal").waitFor();
     await press(support, "Delete the deal");

@@ -4,7 +4,9 @@ import { Chat, useConnection, useConversations, useEndpoint } from "@conclave/cl
 import { useEffect, useState } from "react";
 import { api, timeText } from "./api.js";
 
-const WORDS = { party: (party) => party.replace(/^agent:deal-\w+-(.)$/, (_, one) => `Witness ${one.toUpperCase()}`).replace(/^user:/, "") };
+const WORDS = {
+  party: (party) => (party.startsWith("agent:deal-") ? `Witness ${party.at(-1).toUpperCase()}` : party.replace(/^\w+:/, "")),
+};
 
 /** Asks for the deal again after each post, because a post can begin a new conversation. A visit also spares this person a mail. */
 function useDeal(id) {
@@ -27,6 +29,8 @@ function useDeal(id) {
 
 export function Room({ id, user }) {
   const { deal, error: dealError, load } = useDeal(id);
+  // A new group, of which the witnesses learn by its first post. It `follows` the conversation that was current when it was chosen.
+  const [draft, setDraft] = useState();
   const endpoint = useEndpoint();
   const error = useConnection().error ?? dealError;
   const alert = error && <p role="alert">{error.message}</p>;
@@ -36,25 +40,37 @@ export function Room({ id, user }) {
   const isOpen = deal.closedAt === undefined;
   const isHere = ({ devices }) => devices.includes(endpoint.address);
   const current = isOpen ? deal.conversations.find(({ address }) => address === deal.current) : undefined;
+  const drafted = draft?.follows === deal.current ? draft : undefined;
+  const shown = current && isHere(current) ? current : drafted;
   const ended = deal.conversations.filter((one) => one !== current).reverse();
-  const exportOf = (one) => `/api/deals/${id}/exports/${deal.conversations.indexOf(one) + 1}`;
+
+  /** Chooses the group of this browser, the other person's latest one, and the witnesses. */
+  async function moveHere() {
+    const address = await addressWith(endpoint, [`user:${other}`, ...deal.witnesses]);
+    if (!deal.conversations.some((one) => one.address === address)) return setDraft({ address, follows: deal.current });
+    await api("POST", `deals/${id}/resume`, { address });
+    await load();
+  }
+
   return (
     <>
       <h1>{deal.title}</h1>
       <p>Your deal with {other}. Two witnesses keep every message, and support can read them.</p>
       {alert}
       {!isOpen && <p className="card">Support has closed this deal.</p>}
-      {current && isHere(current) && <Conversation key={current.address} {...current} other={other} />}
-      {isOpen && !(current && isHere(current)) && <Begin key={deal.current} deal={deal} other={other} onResumed={load} />}
+      {isOpen && shown && <Chat key={shown.address} address={shown.address} words={WORDS} />}
+      {shown?.devices && <Contact key={`contact ${shown.address}`} {...shown} other={other} />}
+      {isOpen && !shown && <MoveHere isFirst={!current} other={other} moveHere={moveHere} />}
       {ended.map((one) => (
         <section key={one.address} aria-label="An ended conversation">
           <h2>The conversation from {timeText(one.begunAt)}</h2>
           {isHere(one) ? (
             <Chat address={one.address} words={WORDS} isEnded />
           ) : (
-            <p className="card">
-              This conversation has ended. It was in another browser. <a href={exportOf(one)}>Save the witness's copy</a>
-            </p>
+            <div className="card">
+              <p>This conversation has ended. It was in another browser.</p>
+              <a href={`/api/deals/${id}/exports/${deal.conversations.indexOf(one) + 1}`}>Save the witness's copy</a>
+            </div>
           )}
         </section>
       ))}
@@ -62,49 +78,40 @@ export function Room({ id, user }) {
   );
 }
 
-function Conversation({ address, devices, other }) {
-  const endpoint = useEndpoint();
-  const otherDevice = devices.find((device) => device !== endpoint.address);
-  const [isBlocked, setBlocked] = useState(false);
+/** The first conversation needs no question. A later one ends the one before it. */
+function MoveHere({ isFirst, other, moveHere }) {
   const [error, setError] = useState();
-  const readBlock = async () =>
-    setBlocked((await endpoint.contacts()).some(({ agent, standing }) => agent === otherDevice && standing === "blocked"));
-  // The witness has checked the members, so this person need not answer an invitation.
-  useEffect(() => void endpoint.accept(address).then(readBlock).catch(setError), [endpoint, address]);
-  const toggle = () => endpoint[isBlocked ? "unblock" : "block"](otherDevice).then(readBlock).catch(setError);
-  return (
-    <>
-      <Chat address={address} words={WORDS}>
-        <button onClick={toggle}>{isBlocked ? "Unblock" : "Block"}</button>
-      </Chat>
-      {isBlocked && <p>You have blocked {other}. This conversation goes on, but no new one can begin.</p>}
-      {error && <p role="alert">{error.message}</p>}
-    </>
-  );
-}
-
-/** Finds the group of this browser, the other person's latest one, and the witnesses. They learn of it by its first post. */
-function Begin({ deal, other, onResumed }) {
-  const endpoint = useEndpoint();
-  const [{ address, error }, setFound] = useState({});
-  async function find() {
-    try {
-      const found = await addressWith(endpoint, [`user:${other}`, ...deal.witnesses]);
-      if (!deal.conversations.some((one) => one.address === found)) return setFound({ address: found });
-      await api("POST", `deals/${deal.id}/resume`, { address: found }).then(onResumed);
-    } catch (thrown) {
-      setFound({ error: thrown });
-    }
-  }
-  const isFirst = deal.conversations.length === 0;
-  useEffect(() => void (isFirst && find()), [endpoint]);
-  if (address) return <Chat address={address} words={WORDS} />;
+  const move = () => void moveHere().catch(setError);
+  useEffect(() => (isFirst ? move() : undefined), [isFirst]);
   if (isFirst && !error) return <p>Loading…</p>;
   const problem = error?.code === "unknown-agent" ? `${other} has got a mail, and must open the deal once.` : error?.message;
   return (
     <div className="card">
       <p>{problem ?? "The conversation is in another browser, or this one was cleared. If you write here, that conversation ends."}</p>
-      <button onClick={find}>{error ? "Try again" : "Continue here"}</button>
+      <button onClick={move}>{error ? "Try again" : "Continue here"}</button>
     </div>
+  );
+}
+
+/** Accepts a conversation whose members the witness has checked, and lets this person block the other. */
+function Contact({ address, devices, other }) {
+  const endpoint = useEndpoint();
+  const otherDevice = devices.find((device) => device !== endpoint.address);
+  const [{ isBlocked, error }, setState] = useState({});
+  const fail = (thrown) => setState({ isBlocked, error: thrown });
+  async function read() {
+    const contact = (await endpoint.contacts()).find(({ agent }) => agent === otherDevice);
+    setState({ isBlocked: contact?.standing === "blocked" });
+  }
+  useEffect(() => void endpoint.accept(address).then(read).catch(fail), [endpoint, address]);
+  const toggle = () => (isBlocked ? endpoint.unblock(otherDevice) : endpoint.block(otherDevice)).then(read).catch(fail);
+  return (
+    <>
+      <p className="actions">
+        <button onClick={toggle}>{isBlocked ? "Unblock" : "Block"}</button>
+        {isBlocked && <span>You have blocked {other}. This conversation goes on, but no new one can begin.</span>}
+      </p>
+      {error && <p role="alert">{error.message}</p>}
+    </>
   );
 }

@@ -60,6 +60,7 @@ function Conversation({ deal, index }) {
 
 function Post({ post: { author, content, receivedAt, signers, isLate }, position, people }) {
   const writer = people.find(({ device }) => device === author)?.user ?? author;
+  const reader = people.find(({ device }) => device !== author);
   const claimedAt = readContent(content).context?.at;
   return (
     <li className="card">
@@ -72,12 +73,12 @@ function Post({ post: { author, content, receivedAt, signers, isLate }, position
         <mark>Its author dates it earlier: {timeText(claimedAt)}. That date is false, or the author was offline.</mark>
       )}
       {isLate && <mark>It came after this conversation had ended.</mark>}
-      {people.filter(({ device }) => device !== author).map(({ user, hasUpTo }) =>
-        position <= hasUpTo ? (
-          <small key={user}>The browser of {user} got it, and has signed it or a later post.</small>
-        ) : (
-          <small key={user} className="open">Nothing shows yet that the browser of {user} got it.</small>
-        ),
+      {position <= reader.hasUpTo ? (
+        <small>
+          The browser of {reader.user} got it, and has signed {signers.includes(reader.device) ? "it" : "only a later post"}.
+        </small>
+      ) : (
+        <small className="open">Nothing shows yet that the browser of {reader.user} got it.</small>
       )}
     </li>
   );
