@@ -119,15 +119,17 @@ describe("a dispute in the deal room", () => {
   test("a backdated delivery stands after the cancellation, with the witness's time", async () => {
     await press(ann, "Block");
     await ann.getByText("You have blocked").waitFor();
-    const { current } = await (await call(SUPPORT, "GET", "/record")).json();
+    const { current, witnesses } = await (await call(SUPPORT, "GET", "/record")).json();
     await ben.goto(app.origin);
     await ben.evaluate(
-      async ([address, at]) => {
+      async ([address, witness, at]) => {
         const endpoint = await window.Endpoint.open({ url: "/conclave" });
+        // The witness must not admit this one, so the record will have no conversation for it.
+        await endpoint.send(witness, "Between us: I was on time.", { until: "stored" });
         await endpoint.send(address, window.withContext("Here is the logo.", { at, after: null }));
         await endpoint.close();
       },
-      [current, Date.now() - 2 * DAY_MS],
+      [current, witnesses[0], Date.now() - 2 * DAY_MS],
     );
     assert.match(await recordOf("Here is the logo"), /Its author dates it earlier/);
     assert.deepEqual((await support.locator("li .text").allInnerTexts()).slice(-2), [
@@ -139,7 +141,7 @@ describe("a dispute in the deal room", () => {
   test("a block hides nothing: the record shows that the blocker's browser got the post", async () => {
     await say(ann, "I have blocked you, and got nothing.");
     await recordOf("I have blocked you");
-    assert.match(await recordOf("Here is the logo"), /The browser of ann@example.org got it/);
+    assert.match(await recordOf("Here is the logo"), /The browser of ann@example.org has it/);
   });
 
   test("after a cleared browser the deal goes on, both pages show the old conversation as ended, and support has both", async () => {

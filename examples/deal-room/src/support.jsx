@@ -74,9 +74,7 @@ function Post({ post: { author, content, receivedAt, signers, isLate }, position
       )}
       {isLate && <mark>It came after this conversation had ended.</mark>}
       {position <= reader.hasUpTo ? (
-        <small>
-          The browser of {reader.user} got it, and has signed {signers.includes(reader.device) ? "it" : "only a later post"}.
-        </small>
+        <small>The browser of {reader.user} has it by now, as a signature shows.</small>
       ) : (
         <small className="open">Nothing shows yet that the browser of {reader.user} got it.</small>
       )}

@@ -9,7 +9,7 @@ export { Witness } from "./witness.js";
 const status = (code) => new Response(null, { status: code });
 const witnessesOf = (env, id) => witnessNames(id).map((name) => env.Witness.getByName(name));
 
-/** Expected: a body that is no JSON. Its route then finds no field, and refuses it. */
+// Expected: a body that is no JSON. Its route then finds no field, and refuses it.
 const bodyOf = async (request) => (await request.json().catch(() => undefined)) ?? {};
 
 /** A real app opens a deal when somebody orders, because each costs two objects and a mail. */
