@@ -4,7 +4,7 @@
  */
 import { createElement as h, type ReactNode, useId } from "react";
 import type { Address } from "../../rules/types.js";
-import { isOwn, partiesOf, quorumOf } from "../conversations/rules/membership.js";
+import { isOwn, partiesOf, signersNeeded } from "../conversations/rules/membership.js";
 import type { Row } from "../conversations/rules/types.js";
 import { useConnection, useReadable, useSession } from "../react/provider.js";
 import { useConversation } from "../react/use_conversations.js";
@@ -13,6 +13,7 @@ import { useExport } from "./export.js";
 import { Notices, useWarnings } from "./notices.js";
 import { type ChatAppearance, usePresenter, withStyles } from "./presenter.js";
 import { noticesOf, writingOf } from "./rules/notices.js";
+import { hasHistory } from "./rules/post.js";
 import { alertOf } from "./task.js";
 import { Timeline } from "./timeline.js";
 import { useReading } from "./use_reading.js";
@@ -79,7 +80,7 @@ function Conversation(props: ChatProps & { readonly address: Address }): ReactNo
     "div",
     {},
     h("h2", { id: titleId }, others.length > 0 ? show.parties(others) : show.words.posts),
-    length > 0 && h("p", {}, show.words.quorum(quorumOf(length), length)),
+    length > 0 && h("p", {}, show.words.quorum(signersNeeded(length, !hasHistory(view)), length)),
   );
   const composer =
     own !== undefined &&

@@ -8,6 +8,7 @@ import type { ConversationSnapshot } from "../conversations/rules/types.js";
 import type { ConversationActions } from "../conversations/types.js";
 import { useEndpoint } from "../react/provider.js";
 import type { Presenter } from "./presenter.js";
+import { hasHistory } from "./rules/post.js";
 import { button, useTask } from "./task.js";
 
 const NAME_LENGTH_MAX = 60;
@@ -77,9 +78,10 @@ export function useExport(
       button(words.cancel, () => (onClose(), cancel())),
     ),
   ];
-  const hasHistory = view.hasOlder || view.rows.some(({ status }) => status === "certified");
   return {
-    button: button(words.export, () => run(make), { isDisabled: isBusy || !hasHistory || endpoint === undefined }),
+    button: button(words.export, () => run(make), {
+      isDisabled: isBusy || !hasHistory(view) || endpoint === undefined,
+    }),
     panel: h(
       "div",
       { className: "conclave-export", "aria-live": "polite" },

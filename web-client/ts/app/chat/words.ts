@@ -212,7 +212,7 @@ export const CHAT_WORDS: ChatWords = {
   storedBy: (names) => `Stored by ${names || "nobody yet"}`,
   authorsDate: (time) => `author’s date: ${time}`,
   inReplyTo: (text) => (text === undefined ? "In reply to a post that is not shown" : `In reply to “${text}”`),
-  crossed: "Its author had not seen the last post above.",
+  crossed: "By its author’s word, this was written without seeing the last post above.",
   replaced: "Its author has changed this post since you saw it. Read it again.",
   fromRetired: "This came from a device that is retired or suspended. Somebody else may have written it.",
 

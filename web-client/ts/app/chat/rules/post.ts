@@ -1,7 +1,7 @@
 /** What a chat says about one post besides its text: how far it is signed, which time to believe, and what it answers. Does no I/O. */
 import { readContext } from "../../../rules/content/read.js";
 import type { AgentAddress, HistoryEntry } from "../../../rules/types.js";
-import type { Row } from "../../conversations/rules/types.js";
+import type { ConversationSnapshot, Row } from "../../conversations/rules/types.js";
 
 /** An author's date that is this close to the backend's time says nothing more. */
 const SAME_TIME_MS_MAX = 300_000;
@@ -23,6 +23,10 @@ export function outcomeOf({ status, error, progress }: Row): Outcome {
   // Enough others may have signed while the author's own signature is still missing.
   return { kind: "needs", count: Math.max(missing, 1) };
 }
+
+/** Whether the conversation has a certified post. */
+export const hasHistory = ({ rows, hasOlder }: ConversationSnapshot): boolean =>
+  hasOlder || rows.some(({ status }) => status === "certified");
 
 /** The members that have signed a post, and those that have stored it. */
 export interface Signers {

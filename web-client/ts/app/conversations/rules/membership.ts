@@ -47,12 +47,13 @@ export function checkMembership(written: Address, members: readonly Member[], vi
     throw new ConclaveError("invalid-address", `a conversation needs a member besides the devices of ${viewer.user}`);
 }
 
-/** How many members certify a post, except for the first. */
-export const quorumOf = (members: number): number => members - Math.floor((members - 1) / 3);
+/** How many members must sign the next post. The first needs all of them. */
+export const signersNeeded = (members: number, isFirst: boolean): number =>
+  isFirst ? members : members - Math.floor((members - 1) / 3);
 
-/** Whether too few members are left to certify a post. The first post needs all of them, and each later one a quorum. */
+/** Whether too few members are left to certify a post. */
 const lacksQuorum = (members: number, retired: number, posts: number): boolean =>
-  members - retired < (posts === 0 ? members : quorumOf(members));
+  members - retired < signersNeeded(members, posts === 0);
 
 const describe = ({ agent, user }: Member): string => (user === undefined ? agent : `${agent} of ${user}`);
 
