@@ -76,7 +76,7 @@ describe("the code that we show", () => {
       import * as client from "@conclave/client/react";
       import { createRoot } from "react-dom/client";
       import { Approvals } from "./Approvals.jsx";
-      const { useEndpoint, useLive, ...entries } = { ...client, ...approvals };
+      const { useEndpoint, useLive, useSelectedConversation, ...entries } = { ...client, ...approvals };
       const hooks = Object.entries(entries).filter(([name]) => name.startsWith("use"));
       const stateOf = ({ error, isLoading, isCatchingUp }) => (isLoading || isCatchingUp ? "waits" : error?.code);
       const Hooks = () =>

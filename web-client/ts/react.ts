@@ -24,4 +24,6 @@ export {
 export { useConversation, type UseConversationOptions, useConversations } from "./app/react/use_conversations.js";
 export { type DevicesState, type OwnDevice, useDevices } from "./app/react/use_devices.js";
 export { useLive } from "./app/react/use_live.js";
+export { type NotificationsOptions, type NotificationsState, useNotifications } from "./app/react/use_notifications.js";
+export { type SelectedConversation, useSelectedConversation } from "./app/react/use_selected_conversation.js";
 export type * from "./app/conversations/types.js";

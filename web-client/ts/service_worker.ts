@@ -8,6 +8,7 @@ export {
   handleNotificationClick,
   handlePush,
   handleSubscriptionChange,
+  listenForPush,
   type NotificationClickEvent,
   type PostDescription,
   type PushMessageEvent,

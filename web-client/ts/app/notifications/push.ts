@@ -65,6 +65,25 @@ export interface PostDescription {
 export type DescribePost = (post: PostEvent | Message, from: AgentAddress | UserAddress) => PostDescription;
 
 /**
+ * Adds {@link handlePush}, {@link handleSubscriptionChange} and {@link handleNotificationClick} to the service worker's events. Call it
+ * at the top of the script, because a browser sends only the events that had a listener when the script first ran.
+ *
+ * @example
+ * ```ts
+ * listenForPush({ url: "/conclave" });
+ * ```
+ *
+ * @param options - the same as for {@link handlePush}.
+ */
+export function listenForPush(options: OpenOptions | Promise<OpenOptions>, describe?: DescribePost): void {
+  scope.addEventListener<PushMessageEvent>("push", (event) => handlePush(event, options, describe));
+  scope.addEventListener<PushMessageEvent>("pushsubscriptionchange", (event) =>
+    handleSubscriptionChange(event, options),
+  );
+  scope.addEventListener("notificationclick", handleNotificationClick);
+}
+
+/**
  * Handles a push of `Endpoint.enablePush`. Shows a plain notification at once, opens the agent, lets it sign and vote, and replaces that
  * notification by one for each new post of a known agent.
  * It acknowledges nothing. Outside Safari, it shows nothing while a page is visible.

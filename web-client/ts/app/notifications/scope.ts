@@ -19,6 +19,7 @@ export const scope = globalThis as unknown as {
     matchAll(options: { type: "window"; includeUncontrolled: true }): Promise<WindowClient[]>;
     openWindow(url: string): Promise<unknown>;
   };
+  addEventListener<Event>(type: string, listener: (event: Event) => unknown): void;
 };
 
 /** All windows of the origin. The one that had the focus last comes first. */

@@ -1,0 +1,107 @@
+/**
+ * To be notified while no tab is open, a page must get a permission, register a service worker and enable push, and repeat the last two
+ * at each visit. This hook takes those steps.
+ */
+import { useEffect, useState } from "react";
+import type { Endpoint, PushOptions } from "../../endpoint/index.js";
+import { ConclaveError } from "../../rules/errors.js";
+import { optionCheck } from "../../rules/util/options.js";
+import { useConnection, useEndpoint } from "./provider.js";
+
+/** How to notify. */
+export interface NotificationsOptions extends PushOptions {
+  /** The title of the notification that shows until the post is read. The default is "New message". */
+  readonly title?: string;
+}
+
+/** The result of {@link useNotifications}. */
+export interface NotificationsState {
+  /** `unavailable` until the endpoint is open, and in a browser without Web Push. On iOS, only an app on the Home Screen has that. */
+  readonly status: "unavailable" | "off" | "on";
+  /** Why the endpoint cannot be opened, or why the notifications of an earlier visit could not be renewed. */
+  readonly error: Error | undefined;
+  /**
+   * Asks for the permission, and turns the notifications on. Call it from a click.
+   *
+   * @throws {@link client!ConclaveError ConclaveError} `permission-denied` if the person refuses, `module-unavailable` if the service
+   * worker does not start, or the errors of `Endpoint.enablePush`.
+   */
+  enable(): Promise<void>;
+  /** Turns the notifications off. Call it before a logout too, or the browser goes on notifying whoever uses it next. */
+  disable(): Promise<void>;
+}
+
+/** How the last attempt to subscribe has ended. */
+interface Attempt {
+  readonly endpoint: Endpoint;
+  readonly error?: Error;
+}
+
+const checkOptions = /* @__PURE__ */ optionCheck<NotificationsOptions>({ title: true, invitations: true });
+
+/** `navigator.serviceWorker.ready` would wait for ever, unless the worker's scope includes the page. */
+async function register(script: string | URL): Promise<ServiceWorkerRegistration> {
+  const failure = (cause?: unknown) =>
+    new ConclaveError("module-unavailable", `the service worker ${String(script)} does not start`, { cause });
+  const registration = await navigator.serviceWorker.register(script, { type: "module" }).catch((thrown: unknown) => {
+    throw failure(thrown);
+  });
+  while (registration.active === null) {
+    const worker = registration.installing ?? registration.waiting;
+    if (worker === null) throw failure();
+    await new Promise((resolve) => worker.addEventListener("statechange", resolve, { once: true }));
+  }
+  return registration;
+}
+
+/**
+ * Notifies the person of new posts on this device, also while no tab is open. The device remembers the choice. A click on a notification
+ * opens the current page, where {@link useSelectedConversation} selects the post's conversation.
+ *
+ * @example
+ * ```tsx
+ * import serviceWorker from "./service_worker.ts?worker&url"; // Vite bundles it
+ *
+ * const { status, enable } = useNotifications(serviceWorker);
+ * ```
+ *
+ * @param serviceWorker - the address of a module that calls {@link service-worker!listenForPush listenForPush}. It may be in any folder of
+ * the page's origin. It replaces another service worker from the same folder.
+ */
+export function useNotifications(serviceWorker: string | URL, options: NotificationsOptions = {}): NotificationsState {
+  checkOptions(options);
+  const { title = "New message", invitations = false } = options;
+  const endpoint = useEndpoint();
+  const connection = useConnection();
+  const [last, setLast] = useState<Attempt | undefined>(undefined);
+  const attempt = last?.endpoint === endpoint ? last : undefined;
+  const available = endpoint !== undefined && "PushManager" in globalThis ? endpoint : undefined;
+
+  async function subscribe(open: Endpoint): Promise<void> {
+    const navigate = location.origin + location.pathname;
+    await open.enablePush({ registration: await register(serviceWorker), title, navigate }, { invitations });
+    setLast({ endpoint: open });
+  }
+
+  // Since the last visit, a new build may have renamed the script, or the person may have withdrawn the permission.
+  useEffect(() => {
+    if (available?.state.push) subscribe(available).catch((error: Error) => setLast({ endpoint: available, error }));
+    return undefined;
+  }, [available, String(serviceWorker), title, invitations]);
+
+  return {
+    status: available === undefined ? "unavailable" : attempt && !attempt.error ? "on" : "off",
+    error: connection.status === "failed" ? connection.error : attempt?.error,
+    async enable() {
+      if (endpoint === undefined) throw connection.error ?? new ConclaveError("closed", "the endpoint is not open");
+      if (available === undefined) throw new ConclaveError("unimplemented", "this browser has no Web Push here");
+      if ((await Notification.requestPermission()) !== "granted")
+        throw new ConclaveError("permission-denied", "Allow notifications for this site in your browser's settings.");
+      await subscribe(available);
+    },
+    async disable() {
+      await endpoint?.disablePush();
+      setLast(undefined);
+    },
+  };
+}
