@@ -2,7 +2,7 @@
 // The `conclave` command. It loads only the subcommand that it runs.
 
 const SUBCOMMANDS = new Map([
-  ["init", { summary: "Create an approval app in a new folder", module: "./init/main.mjs" }],
+  ["init", { summary: "Create a chat app in a new folder", module: "./init/main.mjs" }],
   ["dev", { summary: "Serve the backend, the site and your app on this machine", module: "./dev/main.mjs" }],
   ["deploy", { summary: "Check your Worker, and put it on your Cloudflare account", module: "./deploy/main.mjs" }],
   ["check", { summary: "Try the main paths of a deployment, and say what fails", module: "./check/main.mjs" }],

@@ -27,7 +27,7 @@ const PAGES = fs.globSync(
 
 /** The folders that blocks are cut from, each with the test that runs it. */
 const EXAMPLES = {
-  "apps/cli/init/templates/react": "release/quick_start",
+  "apps/cli/init/templates": "release/quick_start",
   "examples/deal-room": "release/deal_room",
   "examples/logins": "release/logins",
   "examples/refund-desk": "release/refund_desk",
@@ -419,7 +419,7 @@ test("each script has one block, and each example has its test", () => {
   for (const page in SCRIPTS) for (const words in SCRIPTS[page]) sampleWith(page, words);
   for (const [folder, file] of Object.entries(EXAMPLES)) {
     // The starter's test gets its files from `conclave init`.
-    assert.ok(read(`tests/${file}.test.mjs`).includes(folder.startsWith("examples/") ? folder : '"init"'), file);
+    assert.ok(read(`tests/${file}.test.mjs`).includes(folder.startsWith("examples/") ? folder : "CHAT.init"), file);
   }
 });
 

@@ -99,9 +99,9 @@ describe("the site's content", () => {
   });
 
   test("the quick start's change for a team applies to the starter", () => {
-    const [{ label, code }] = samplesOf("docs/quick-start.md", "diff");
+    const [{ label, code }] = samplesOf("apps/approvals/docs/quick-start.md", "diff");
     const before = code.replace(/^\+.*\n/gm, "").replace(/^[- ] */gm, "");
-    assert.ok(read(`apps/cli/init/templates/react/${label}`).replace(/^ +/gm, "").includes(before), before);
+    assert.ok(read(`apps/cli/init/templates/approvals/${label}`).replace(/^ +/gm, "").includes(before), before);
   });
 
   test("the code in the guides has the right types", (context) => {

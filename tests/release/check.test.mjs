@@ -49,7 +49,7 @@ let testing;
 before(async () => {
   await user
     .unpack("conclave", "@conclave/client", "@conclave/approvals")
-    .run(0, "init", "app", "--from", RELEASE, "--no-install");
+    .run(0, "init", "app", "--template", "approvals", "--from", RELEASE, "--no-install");
   user.link("wrangler");
   fs.renameSync(user.file("node_modules"), user.file("app/node_modules"));
   user.folder = user.file("app");

@@ -69,7 +69,7 @@ test("a receipt and its file outlast the server, the browser and 400 days, and t
   const machine = new UserMachine();
   const browser = await launch();
   t.after(() => browser.close().finally(() => machine.stop()));
-  await machine.initStarter();
+  await machine.initStarter("approvals");
   // The page changes only once, so it need not be built at each start.
   machine.write("wrangler.jsonc", machine.read("wrangler.jsonc").replace(/^ *"build":.*\n/m, ""));
   const build = () => finished(machine.shell("npm run build"));

@@ -50,7 +50,7 @@ class Starter {
 
   async create(example) {
     const { user } = this;
-    await user.initStarter();
+    await user.initStarter("approvals");
     for (const name of PINNED) {
       const link = user.file(`node_modules/${name}`);
       fs.mkdirSync(path.dirname(link), { recursive: true });

@@ -247,7 +247,11 @@ describe("the backend in an app's own Worker", () => {
     } finally {
       await fresh.stop();
     }
-    assert.match(source("apps/cli/init/templates/react/wrangler.jsonc"), /^ +"CONCLAVE_REGISTRY_POLICY": "token"/m);
+    for (const template of ["chat", "approvals"])
+      assert.match(
+        source(`apps/cli/init/templates/${template}/wrangler.jsonc`),
+        /^ +"CONCLAVE_REGISTRY_POLICY": "token"/m,
+      );
   });
 
   test("the guide's wrangler dev serves the local page of an app that has a domain", async () => {

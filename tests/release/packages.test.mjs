@@ -85,7 +85,8 @@ describe("the release", () => {
 
   test("only the starter that asks for approvals gets their package", async () => {
     for (const [template, names] of Object.entries({
-      react: ["@conclave/approvals", "@conclave/client", "conclave"],
+      chat: ["@conclave/client", "conclave"],
+      approvals: ["@conclave/approvals", "@conclave/client", "conclave"],
       plain: ["@conclave/client", "conclave"],
     })) {
       await user.run(0, "init", template, "--template", template, "--from", RELEASE, "--no-install");

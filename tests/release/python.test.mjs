@@ -45,7 +45,7 @@ async function createWorker() {
   Object.assign(user.env, { WRANGLER_SEND_METRICS: "false", CLOUDFLARE_CF_FETCH_ENABLED: "false" });
   await user
     .unpack("conclave", "@conclave/client", "@conclave/approvals")
-    .run(0, "init", "app", "--from", RELEASE, "--no-install");
+    .run(0, "init", "app", "--template", "approvals", "--from", RELEASE, "--no-install");
   user.folder = user.file("app");
   const { build, assets, ...config } = JSON.parse(user.read("wrangler.jsonc").replace(/^ *\/\/.*$/gm, ""));
   user.write("wrangler.jsonc", JSON.stringify(config));

@@ -1,16 +1,15 @@
-// Follows docs/quick-start.md on a machine without Rust, and tests the app that it makes. The commands, addresses and buttons come
+// Follows docs/quick-start.md on a machine without Rust, and tests the chat that it makes. The commands, addresses and buttons come
 // from the page. Only the port differs, and a slow link is in front of it. There is one install, so each test continues where the one
-// before ended.
+// before ended, and the other two templates take over the chat's packages.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import path from "node:path";
 import { after, before, describe, test } from "node:test";
-import { chromium } from "playwright-core";
 import { assertAccessible, assertAccessibleInBothThemes } from "../support/accessibility.mjs";
-import { ApprovalApp, USER, approveAfterLosingData } from "../support/approval_app.mjs";
-import { LAUNCH, launch } from "../support/browser.mjs";
-import { root } from "../support/project.mjs";
+import { ApprovalApp, USER } from "../support/approval_app.mjs";
+import { launch } from "../support/browser.mjs";
+import { exportTo, press, send, showsCertified } from "../support/chat_page.mjs";
+import { NotifiedDevice } from "../support/notified_device.mjs";
 import { PushReceiver } from "../support/push.mjs";
 import { request } from "../support/raw.mjs";
 import { Relay } from "../support/relay.mjs";
@@ -24,47 +23,50 @@ import {
   ready,
   serving,
 } from "../support/release.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
+import { read } from "../support/samples.mjs";
 
-const guide = fs.readFileSync(path.join(root, "docs/quick-start.md"), "utf8");
+/** A quick start's code blocks by the name in their fence, as in `sh start`, its two addresses, and the buttons that it says to press. */
+function readGuide(page) {
+  const text = read(page);
+  const fences = [...text.matchAll(/^```\w+ ?(\S*)\n([^]*?)^```$/gm)];
+  const blocks = Object.fromEntries(fences.map(([, name, code]) => [name, code]));
+  const [init, ...start] = blocks.start.trim().split("\n");
+  const [home, verify] = text.match(/(?<=<http:\/\/127\.0\.0\.1:8787)[^>]+/g);
+  const presses = text.match(/(?<=(?:[Pp]ress|and then) \*\*)[^*]+/g);
+  return { blocks, init, start, home, verify, presses };
+}
 
-/** The code blocks, by the name in their fence, as in `sh start`. */
-const blocks = Object.fromEntries(
-  [...guide.matchAll(/^```\w+ ?(\S*)\n([^]*?)^```$/gm)].map(([, name, text]) => [name, text]),
-);
-const [INIT, ...START] = blocks.start.trim().split("\n");
-const [APP, VERIFY] = guide.match(/(?<=<http:\/\/127\.0\.0\.1:8787)[^>]+/g);
-const PRESSES = [...guide.matchAll(/[Pp]ress \*\*(.+?)\*\*/g)].map(([, label]) => label);
+const CHAT = readGuide("docs/quick-start.md");
+const APPROVALS = readGuide("apps/approvals/docs/quick-start.md");
 
 const WRANGLER_DEV = "npx wrangler dev --ip 127.0.0.1 --port 0 --inspector-port 0";
 const PRIVATE_FILES = ["agent.db", "agent.db-wal", "history.jsonl", "receipt.json"];
 const COOKIE = { cookie: `stand-in-user=${USER}` };
+const ANN = "ann@example.org";
+const PHONE = { viewport: { width: 390, height: 844 } };
 
-const press = (page, name) => page.getByRole("button", { name }).click();
-const reject = (page) => press(page, "Reject").then(() => press(page, "Send rejection"));
-const shows = (page, status) => page.getByRole("status").filter({ hasText: status }).first().waitFor();
-const newest = (page) => page.getByRole("region", { name: "History" }).getByRole("article").first();
+const lineOf = (page, name) => page.locator(".conclave-line", { hasText: name });
 
 describe("the quick start", () => {
   const user = new UserMachine();
   const links = [];
-  let browser, server, origin, app, story, pushService;
+  let browser, server, origin, app, pushService, dana, ann;
 
   /** The running app, behind a new link. */
-  async function appBehindLink(tripMs = 50) {
-    const link = Object.assign(await Relay.start(origin), { tripMs });
+  async function appBehindLink() {
+    const link = Object.assign(await Relay.start(origin), { tripMs: 50 });
     links.push(link);
-    return Object.assign(new ApprovalApp(browser, link.url), { link });
+    return new ApprovalApp(browser, link.url);
   }
 
   before(async () => {
     Object.assign(user.env, { WRANGLER_SEND_METRICS: "false", CLOUDFLARE_CF_FETCH_ENABLED: "false", NO_COLOR: "1" });
     fs.cpSync(RELEASE, user.file("packages"), { recursive: true });
-    await finished(user.install(INIT));
+    await finished(user.install(CHAT.init));
   });
   // A hook of its own, so that the install does not use up its time limit.
   before(async () => {
-    server = user.shell(`${START.join("\n")} -- --port 0`);
+    server = user.shell(`${CHAT.start.join("\n")} -- --port 0`);
     origin = await serving(server);
     user.folder = user.file("my-app");
     browser = await launch();
@@ -89,17 +91,19 @@ describe("the quick start", () => {
   /** Vite loads the Worker at its first request. On a busy machine, that takes longer than a page waits for an answer. */
   const loadWorker = () => fetch(`${app.backend}/verify/`);
 
-  /** Stops the server, and continues in a new app from the plain template. It takes over the packages, so it must need no others. */
-  async function moveToPlainApp(name) {
-    await user.run(0, "init", name, "--template", "plain", "--from", RELEASE, "--no-install");
-    const [plain, installed] = [`${name}/`, ""].map((folder) => JSON.parse(user.read(`${folder}package.json`)));
+  /** Stops the server, and continues in a new app. It takes over the packages, so it must need no others but `added`. */
+  async function moveToApp(template, ...added) {
+    await user.run(0, "init", template, "--template", template, "--from", RELEASE, "--no-install");
+    const [next, installed] = [`${template}/`, ""].map((folder) => JSON.parse(user.read(`${folder}package.json`)));
+    for (const name of added) delete next.dependencies[name];
     assert.partialDeepStrictEqual(installed, {
-      dependencies: plain.dependencies,
-      devDependencies: plain.devDependencies,
+      dependencies: next.dependencies,
+      devDependencies: next.devDependencies,
     });
     await pressCtrlC(server);
-    fs.renameSync(user.file("node_modules"), user.file(`${name}/node_modules`));
-    user.folder = user.file(name);
+    fs.renameSync(user.file("node_modules"), user.file(`${template}/node_modules`));
+    user.folder = user.file(template);
+    user.unpack(...added);
   }
 
   test("the first start prints no warning", () => {
@@ -113,272 +117,121 @@ describe("the quick start", () => {
     assert.ok((await limits.take()).events > 0);
   });
 
-  test("the page's commands and buttons lead to a receipt, for a user who is new", async () => {
+  test("the page has no commands or buttons but those that these tests use", () => {
+    const commandsOf = ({ blocks }) => Object.keys(blocks).filter((name) => !name.includes("/"));
+    assert.deepEqual(commandsOf(CHAT), ["start", "test", "backend"]);
+    assert.deepEqual(commandsOf(APPROVALS), ["start", "check", "test"]);
+    const used = ["Sign in", "Write to the assistant", "Send", "Write", "Accept", "Export", "Save the file"];
+    assert.deepEqual(CHAT.presses, used);
+  });
+
+  test("one person alone sees a certified post and its answer, without Rust and without the approvals", async () => {
     await finished(user.shell("! command -v cargo && ! command -v rustc"));
-    const page = await app.open(await app.newDevice(), APP);
-    await page.getByLabel("Email").fill("reader@example.org");
-    await assertAccessibleInBothThemes(page);
-    const downloads = [];
-    for (const label of PRESSES) {
-      if (label === "Approve") {
-        // The buttons change their colours when they become ready, which must not happen during the check.
-        await page.getByRole("button", { name: label }).click({ trial: true });
-        await assertAccessibleInBothThemes(page);
-      }
-      const download = /pdf|receipt/.test(label) && page.waitForEvent("download");
-      await press(page, label);
-      if (download) downloads.push((await download).suggestedFilename());
-    }
-    assert.match(downloads.join(" "), /^quote\.pdf receipt-.+\.json$/);
-    assert.equal(await page.getByRole("link", { name: "Check a receipt" }).getAttribute("href"), VERIFY);
-
-    await page.getByRole("log").getByText("I have ordered the chairs").waitFor();
-    await page.getByRole("textbox", { name: "Message" }).fill("Do you sell tables?");
-    await press(page, "Send");
-    await page.getByRole("log").getByText("all I can buy is chairs").waitFor();
-    assert.equal(await page.getByRole("log").getByRole("listitem").count(), 3, "the approval's own posts are left out");
-    await newest(page).locator("summary").click();
-    assert.doesNotMatch(await page.locator("body").innerText(), /agent:|user:|certified/);
-    assert.deepEqual(app.errors, []);
+    assert.ok(!fs.existsSync(user.file("node_modules/@conclave/approvals")));
+    dana = await app.open(await app.newDevice(), CHAT.home);
+    await assertAccessibleInBothThemes(dana);
+    await press(dana, "Sign in");
+    await press(dana, "Write to the assistant");
+    await send(dana, "Is anybody there?");
+    await showsCertified(dana, "Is anybody there?");
+    await showsCertified(dana, "your 3 words");
+    assert.doesNotMatch(await dana.locator("body").innerText(), /agent:|user:/);
   });
 
-  test("with plain wrangler dev, a person who has cleared the site's data approves, a second device shows it, and an outsider checks it", async () => {
+  test("two people talk, one of them on a phone, and a wrong address gets an explanation", async () => {
+    ann = await app.signIn(await app.newDevice(PHONE), ANN);
+    const writeTo = (email) =>
+      ann
+        .getByLabel("Write to a person")
+        .fill(email)
+        .then(() => press(ann, "Write"));
+    await writeTo("nobody@example.org");
+    await ann.getByRole("alert").getByText("has never opened the app").waitFor();
+    await writeTo(USER);
+    await send(ann, "Lunch is on me");
+    await lineOf(dana, ANN).click();
+    await press(dana, "Accept");
+    await send(dana, "I will remember that");
+    for (const page of [ann, dana]) {
+      await showsCertified(page, "I will remember that");
+      await assertAccessibleInBothThemes(page);
+    }
+    await press(ann, "← Conversations");
+    await lineOf(ann, USER).click();
+    await ann.reload();
+    await showsCertified(ann, "Lunch is on me");
+    await app.isReady(ann);
+  });
+
+  test("an outsider gets a green report of the export, and the command notices a changed word", async () => {
+    const file = user.file("history.jsonl");
+    await exportTo(dana, file);
+    const [own] = await Promise.all([dana.context().waitForEvent("page"), press(dana, "Check it")]);
+    await own.getByText("Lunch is on me").first().waitFor();
+    assert.equal(new URL(own.url()).pathname, CHAT.verify);
+    await own.close();
+    const report = await app.check(await app.newDevice(), [file]);
+    assert.equal(await report.getByTestId("verdict").getAttribute("data-verdict"), "verified");
+    fs.writeFileSync(file, user.read("history.jsonl").replaceAll("is on me", "is on us"));
+    await user.run(1, "verify", file);
+  });
+
+  test("a second device says why the first one's chat is not there, and retires the first", async () => {
+    const why = "Its conversations are not here";
+    assert.equal(await dana.getByText(why).count(), 0);
+    const phone = await app.signIn(await app.newDevice(PHONE));
+    await phone.getByText(why).waitFor();
+    await assertAccessibleInBothThemes(phone);
+    assert.equal(await phone.locator(".conclave-line").count(), 0);
+    assert.deepEqual(app.errors, []);
+
+    phone.once("dialog", (dialog) => dialog.accept());
+    await press(phone, "Retire");
+    await phone.getByText("Retired", { exact: true }).waitFor();
+    await dana.reload();
+    await dana.getByRole("button", { name: "Delete its history and start again" }).waitFor();
+  });
+
+  test("with plain wrangler dev, a person without an open tab is notified, and the notification leads to the post", async (t) => {
     await restart(`${WRANGLER_DEV} --var CONCLAVE_PUSH_LOCAL_ORIGINS:${pushService.origin}`);
-    story = await approveAfterLosingData(app, user.folder);
-    for (const page of [story.laptop, story.phone]) await assertAccessibleInBothThemes(page);
-    assert.deepEqual(app.errors, []);
-  });
+    const device = await NotifiedDevice.launch(user.file("../profile"), app.origin, pushService);
+    t.after(() => device.context.close());
+    const away = await app.signIn(device.context, "away@example.org");
+    ann = await app.signIn(await app.newDevice(), ANN);
+    await press(away, "Notify me on this device");
+    await away.getByRole("button", { name: "Stop notifying me" }).waitFor();
+    await away.getByLabel("Write to a person").fill(ANN);
+    await press(away, "Write");
+    await send(away, "Tell me when you are back");
+    await showsCertified(away, "Tell me when");
+    await device.goAway(away);
 
-  test("the person retires the device that was lost, and rejects the next request on the phone", async () => {
-    const { laptop, phone } = story;
-    const devices = laptop.getByRole("region", { name: "Your devices" }).getByRole("listitem");
-    await devices.nth(2).waitFor();
-    laptop.once("dialog", (dialog) => dialog.accept());
-    await press(devices.first(), "Retire");
-    await devices.first().getByText("Retired").waitFor();
-
-    await press(laptop, "Start a purchase");
-    await reject(phone);
-    await shows(laptop, "Rejected");
-  });
-
-  test("the person lowers the quantity, and the shop orders only that", async () => {
-    const { phone } = story;
-    await press(phone, "Start a purchase");
-    await press(phone, "Change quantity");
-    await phone.getByRole("textbox", { name: "quantity" }).fill("4");
-    await phone.getByRole("alert").filter({ hasText: "maximum" }).waitFor();
-    await phone.getByRole("textbox", { name: "quantity" }).fill("2");
-    await press(phone, "Approve");
-    await shows(phone, "Approved with changes");
-    await newest(phone).locator("summary").click();
-    assert.match(await newest(phone).innerText(), /Old\s+3\s+New\s+2/);
-    await phone.getByRole("log").getByText("2 for 820 EUR").waitFor();
-  });
-
-  test("an order that is repeated after a lost answer is asked once, and only its user can cancel it", async () => {
-    const { laptop, phone } = story;
-    const orders = [];
-    laptop.on("request", (call) => call.url().includes("/api/orders") && orders.push(call.url()));
-    await laptop.route(/api\/orders/, (route) => route.fetch().then(() => route.abort()), { times: 1 });
-    await press(laptop, "Start a purchase");
-    await laptop.getByRole("alert").waitFor();
-    await Promise.all([laptop.waitForResponse(/api\/orders/), press(laptop, "Start a purchase")]);
-    assert.deepEqual(orders, [orders[0], orders[0]]);
-
-    const headers = { cookie: "stand-in-user=erin@example.org" };
-    assert.equal((await fetch(orders[0], { method: "DELETE", headers })).status, 404);
-    await press(laptop, "Cancel the order");
-    await shows(phone, "Withdrawn");
-    await phone.getByText("Nothing to approve").waitFor();
-  });
-
-  test("a program asks over HTTP with the secret that init has made, and the person approves on the page", async () => {
-    const { phone } = story;
-    const [, secret] = /^APPROVALS_SECRET=(whsec_.{44})$/m.exec(user.read(".dev.vars"));
-    const body = JSON.stringify({ to: `user:${USER}`, key: "refund/7", text: "Refund 80 EUR?" });
-    const ask = (headers) =>
-      fetch(`${origin}/conclave/approvals?wait=50`, {
-        method: "POST",
-        headers: { "content-type": "application/json", ...headers },
-        body,
-      });
-    assert.equal((await ask(COOKIE)).status, 401);
-    const [answer] = await Promise.all([ask({ authorization: `Bearer ${secret}` }), press(phone, "Approve")]);
-    assert.equal((await answer.json()).status, "approved");
-    await story.laptop.getByText("Nothing to approve").waitFor();
-  });
-
-  test("a tab warns before it closes with a decision that has not left", async () => {
-    const { laptop } = story;
-    await press(laptop, "Start a purchase");
-    await laptop.getByRole("button", { name: "Reject" }).click({ trial: true });
-    const release = app.link.hold();
-    try {
-      await reject(laptop);
-      await shows(laptop, "Sending");
-      const [dialog] = await Promise.all([laptop.waitForEvent("dialog"), laptop.close({ runBeforeUnload: true })]);
-      assert.equal(dialog.type(), "beforeunload");
-      await dialog.dismiss();
-    } finally {
-      release();
-    }
-    await laptop.getByText("Nothing to approve").waitFor();
-  });
-
-  // A busy machine may need more than 100 ms to sign. So the tab closes at the first fact: its link has got a whole call that publishes.
-  test("on a link of 100 ms, a tab that closes as soon as its decision leaves has approved, with a whole receipt", async (t) => {
-    // Only a device that was sent the request gets its outcome.
-    const other = await app.signIn(await app.newDevice(), "hasty@example.org");
-    const slow = await appBehindLink(100);
-    const tab = await slow.signIn(await slow.newDevice(), "hasty@example.org");
-    await slow.ask(tab.context());
-    // Once a later post is certified, the tab has nothing else to publish.
-    await tab.getByRole("textbox", { name: "Message" }).fill("One moment");
-    await press(tab, "Send");
-    await tab.locator("[data-status=certified]", { hasText: "all I can buy" }).waitFor();
-    await tab.getByRole("button", { name: "Approve" }).click({ trial: true });
-    await slow.link.idle();
-
-    await tab.evaluate(() => addEventListener("click", () => console.log(Date.now())));
-    const [click] = await Promise.all([tab.waitForEvent("console"), slow.approve(tab)]);
-    const clickMs = Number(click.text()) - (Date.now() - performance.now());
-    const isDecision = ({ call, atMs, missingBytes }) => /Publish/.test(call) && atMs > clickMs && missingBytes === 0;
-    const { atMs } = await until("the decision to leave", () => slow.link.events.find(isDecision), SOON_MS, 1);
-    await tab.context().close();
-    t.diagnostic(`the decision left ${Math.round(atMs - clickMs)} ms after the click`);
-
-    await app.showsApproved(other);
-    const files = await app.saveEvidence(other, user.file("closed-tab"));
-    assert.match(await user.run(0, "verify", ...files, "--key", await app.serverKey()), /hasty@example.org approved/);
-    await other.context().close();
-  });
-
-  test("a new browser shows an approval that had ended before it, with its receipt and its file", async () => {
-    const page = await app.signIn(await app.newDevice(), "hasty@example.org");
-    await app.showsApproved(page);
-    const files = await app.saveEvidence(page, user.file("new-browser"));
-    assert.match(await user.run(0, "verify", ...files, "--key", await app.serverKey()), /hasty@example.org approved/);
-    await page.context().close();
-  });
-
-  test("each browser has its own chat with the shop, and both show one safety number", async () => {
-    const first = await app.signIn(await app.newDevice(), "mover@example.org");
-    await app.ask(first.context());
-    await first.getByRole("textbox", { name: "Message" }).fill("Remember this");
-    await press(first, "Send");
-    await first.locator("[data-status=certified]", { hasText: "all I can buy" }).waitFor();
-
-    const second = await app.signIn(await app.newDevice(), "mover@example.org");
-    await second.getByRole("textbox", { name: "Message" }).fill("And this");
-    await press(second, "Send");
-    await second.locator("[data-status=certified]", { hasText: "all I can buy" }).waitFor();
-    assert.equal(await second.getByRole("log").getByRole("listitem").count(), 2);
-    await first.reload();
-    await first.getByText("Remember this").waitFor();
-    assert.equal(await first.getByRole("log").getByRole("listitem").count(), 2);
-    await first.getByText(await second.getByText(/Safety number: \d/).innerText()).waitFor();
-    for (const page of [first, second]) await page.context().close();
-  });
-
-  // Chromium cannot reach its push service here. So the page subscribes at a local one, and DevTools delivers its payloads.
-  test("with no tab open, a notification shows the question alone, and goes when the request is withdrawn", async (t) => {
-    const subscription = pushService.subscription();
-    // Neither a private profile nor the headless shell has notifications.
-    const options = { ...LAUNCH, baseURL: app.origin, permissions: ["notifications"] };
-    const device = await chromium.launchPersistentContext(user.file("profile"), options);
-    t.after(() => device.close());
-    device.setDefaultTimeout(2 * SOON_MS);
-    await device.addInitScript(({ endpoint, keys }) => {
-      const getKey = (name) => Uint8Array.fromBase64(keys[name], { alphabet: "base64url" }).buffer;
-      if (isSecureContext) PushManager.prototype.subscribe = async () => ({ endpoint, getKey });
-    }, subscription.toJSON());
-    const devtools = await device.newCDPSession(device.pages()[0]);
-    let registrationId;
-    devtools.on(
-      "ServiceWorker.workerVersionUpdated",
-      ({ versions }) => (registrationId ??= versions[0]?.registrationId),
+    await lineOf(ann, "away@example.org").click();
+    await send(ann, "I am back");
+    const { link } = await device.pushUntil("the post", (shown) =>
+      shown.find(({ text }) => text === `${ANN}: I am back`),
     );
-    await devtools.send("ServiceWorker.enable");
-
-    const person = new ApprovalApp(browser, app.origin);
-    const page = await person.signIn(device, "away@example.org");
-    await press(page, "Notify me");
-    await page.getByRole("button", { name: "Stop notifying me" }).waitFor();
-    // A device is notified only in a conversation that it knows.
-    await person.ask(device);
-    await reject(page);
-    await page.getByText("I have ordered nothing").waitFor();
-    await page.close();
-
-    const [worker] = device.serviceWorkers();
-    // The init script does not reach the worker. Without a subscription, each push would try the real service for up to 20 seconds.
-    await worker.evaluate((endpoint) => {
-      PushManager.prototype.getSubscription = async () => ({ endpoint });
-    }, subscription.toJSON().endpoint);
-    // Chromium forgets a notification that is listed while it is being shown. So the test looks only when every push has ended.
-    await worker.evaluate(() => {
-      const { waitUntil } = ExtendableEvent.prototype;
-      self.endedPushes = 0;
-      PushEvent.prototype.waitUntil = function (work) {
-        const count = () => (self.endedPushes += 1);
-        waitUntil.call(this, work.finally(count));
-      };
-    });
-    const shown = () =>
-      worker.evaluate(async () =>
-        (await self.registration.getNotifications()).map((one) => `${one.title}: ${one.body}`),
-      );
-    const earlier = subscription.payloads.length;
-    let delivered = earlier;
-    async function pushUntil(what, isDone) {
-      const deliver = (payload) =>
-        devtools.send("ServiceWorker.deliverPushMessage", {
-          origin: app.origin,
-          registrationId,
-          data: JSON.stringify(payload),
-        });
-      const probe = async () => {
-        while (delivered < subscription.payloads.length) await deliver(subscription.payloads[delivered++]);
-        const ended = await worker.evaluate(() => self.endedPushes);
-        return earlier + ended === delivered && isDone(await shown());
-      };
-      await until(what, probe, 2 * SOON_MS, 200);
-    }
-    const QUESTION = "shop: Buy up to 3 office chairs for 410 EUR each?";
-    await device.request.post("/api/orders?id=while-away");
-    await pushUntil("the question", (texts) => texts.includes(QUESTION));
-    await device.request.delete("/api/orders?id=while-away");
-    await pushUntil("the question to go", (texts) => !texts.includes(QUESTION));
+    const back = await app.open(device.context, link);
+    await showsCertified(back, "I am back");
+    await press(back, "Stop notifying me");
+    await back.getByRole("button", { name: "Notify me on this device" }).waitFor();
   });
 
-  test("a user gets 10 orders a minute, and Cloudflare's limits are counted", async () => {
-    const order = async (user) =>
-      (await request(app.origin, "/api/orders?id=eager", { headers: { cookie: `stand-in-user=${user}` } })).status;
-    let accepted = 0;
-    // A new minute may begin on the way.
-    while (accepted <= 20 && (await order("eager@example.org")) === 202) accepted += 1;
-    assert.ok(accepted >= 10 && accepted <= 20, `${accepted} orders`);
-    assert.ok((await limits.take()).rowsWritten > 0, "the probe runs under wrangler");
+  test("the operator's command finds the assistant, with the token that init has made", async () => {
+    assert.match(await user.run(0, "operate", "status", "--url", `${origin}/conclave`), /^Agent +works$/m);
   });
 
-  test("the built page runs no injected script, and another site cannot start an order", async () => {
-    await assert.rejects(story.phone.addScriptTag({ content: "window.injected = true" }), /Content Security Policy/);
-    const headers = { ...COOKIE, origin: "https://elsewhere.example" };
-    assert.equal((await request(app.origin, "/api/orders", { headers })).status, 403);
-  });
+  const startAssistant = async (headers) => (await request(app.origin, "/api/assistant", { headers })).status;
 
-  test("the command checks the receipt, and notices a changed price", async () => {
-    fs.copyFileSync(story.files[0], user.file("receipt.json"));
-    assert.ok((await finished(user.shell(blocks.check), 4)).includes(`${USER} approved`));
-    await user.run(0, "verify", ...story.files, "--key", await app.serverKey());
-    user.write("receipt.json", user.read("receipt.json").replaceAll("410 EUR", "419 EUR"));
-    await finished(user.shell(blocks.check), 1);
+  test("the built page runs no injected script, and neither another site nor a stranger can wake the assistant", async () => {
+    await assert.rejects(ann.addScriptTag({ content: "window.injected = true" }), /Content Security Policy/);
+    assert.equal(await startAssistant({ ...COOKIE, origin: "https://elsewhere.example" }), 403);
+    assert.equal(await startAssistant({}), 401);
   });
 
   test("the stand-in login believes nobody under a public name, even with its variable", async () => {
-    const order = async (host) => (await request(app.origin, "/api/orders", { headers: { ...COOKIE, host } })).status;
-    assert.deepEqual([await order("my-app.example"), await order(new URL(app.origin).host)], [401, 202]);
+    assert.equal(await startAssistant({ ...COOKIE, host: "my-app.example" }), 401);
+    assert.equal(await startAssistant(COOKIE), 200);
     const login = { headers: { host: "my-app.example" }, body: `email=${USER}` };
     assert.equal((await request(app.origin, "/api/login", login)).status, 403);
     for (const context of browser.contexts()) await context.close();
@@ -386,13 +239,13 @@ describe("the quick start", () => {
   });
 
   test("the app's own test passes", async () => {
-    assert.match(await finished(user.shell(blocks.test)), /pass 1$/m);
+    assert.match(await finished(user.shell(CHAT.blocks.test)), /pass 1$/m);
   });
 
   // Cloudflare starts a Worker before it accepts the upload. A deploy sends no `.dev.vars`.
   test("a dry run of wrangler deploy works, but the Worker that it would upload does not start", async () => {
     const output = await finished(user.shell("npx wrangler deploy --dry-run --outdir upload"));
-    assert.match(output, /env\.Shop/);
+    assert.match(output, /env\.Assistant/);
     assert.doesNotMatch(output, /STAND_IN_LOGIN/);
     const { build, assets, ...settings } = JSON.parse(user.read("wrangler.jsonc").replace(/^ *\/\/.*$/gm, ""));
     user.write("upload/wrangler.json", JSON.stringify({ ...settings, main: "index.js", no_bundle: true }));
@@ -400,19 +253,46 @@ describe("the quick start", () => {
     assert.match(await finished(user.spawn(["node", "-e", start]), 1), /To deploy, replace worker\/login\.ts/);
   });
 
-  test("the page has no commands but those that run here", () => {
-    const commands = Object.keys(blocks).filter((name) => !name.includes("/"));
-    assert.deepEqual(commands, ["start", "check", "test", "backend"]);
-  });
-
   test("the backend also runs alone", async () => {
-    server = user.shell(blocks.backend);
+    server = user.shell(CHAT.blocks.backend);
     assert.ok((await fetch(`${await ready(server)}/demo/`)).ok);
     assert.match(server.stderr, /Native gRPC +on the same port/);
   });
 
+  test("the commands and buttons of the approvals' quick start lead to a receipt, which the command checks", async () => {
+    assert.deepEqual([APPROVALS.init, APPROVALS.start], [`${CHAT.init} --template approvals`, CHAT.start]);
+    await moveToApp("approvals", "@conclave/approvals");
+    await restart("npm run dev -- --port 0");
+    await loadWorker();
+    const page = await app.open(await app.newDevice(), APPROVALS.home);
+    const saved = { "quote.pdf": "quote.pdf", "Save the receipt": "receipt.json" };
+    for (const label of APPROVALS.presses) {
+      const button = page.getByRole("button", { name: label }).first();
+      if (label === "Approve") {
+        // The buttons change their colours when they become ready, which must not happen during the check.
+        await button.click({ trial: true });
+        await assertAccessibleInBothThemes(page);
+      }
+      const [download] = await Promise.all([label in saved && page.waitForEvent("download"), button.click()]);
+      if (download) await download.saveAs(user.file(saved[label]));
+    }
+    assert.ok((await finished(user.shell(APPROVALS.blocks.check), 4)).includes(`${USER} approved`));
+    assert.equal(await page.getByRole("link", { name: "Check a receipt" }).getAttribute("href"), APPROVALS.verify);
+
+    await showsCertified(page, "I have ordered the chairs");
+    await send(page, "Do you sell tables?");
+    await showsCertified(page, "all I can buy is chairs");
+    assert.deepEqual(app.errors, []);
+  });
+
+  test("the approval app's own test passes", async () => {
+    for (const context of browser.contexts()) await context.close();
+    await pressCtrlC(server);
+    assert.match(await finished(user.shell(APPROVALS.blocks.test)), /pass 1$/m);
+  });
+
   test("the plain template gives two windows that talk, and a link from elsewhere registers no name", async () => {
-    await moveToPlainApp("plain");
+    await moveToApp("plain");
     await finished(user.shell("npx wrangler deploy --dry-run"));
     await restart("npm run dev -- --port 0");
     assert.doesNotMatch(server.stderr, /WARNING/);

@@ -61,7 +61,7 @@ const collector = http.createServer((request, response) =>
 let app;
 
 before(async () => {
-  await user.initStarter();
+  await user.initStarter("approvals");
   fs.symlinkSync(path.join(root, "tests/logins/node_modules/@sentry"), user.file("node_modules/@sentry"));
   user.write("worker/sentry.js", WORKER);
   const settings = JSON.parse(user.read("wrangler.jsonc").replace(/^ *\/\/.*$/gm, ""));

@@ -20,7 +20,7 @@ const starter = new Starter(machine);
 let device;
 
 before(async () => {
-  await machine.unpack("conclave").run(0, "init", "app", "--from", RELEASE, "--no-install");
+  await machine.unpack("conclave").run(0, "init", "app", "--template", "approvals", "--from", RELEASE, "--no-install");
   machine.folder = machine.file("app");
   const { build, assets, ...config } = JSON.parse(machine.read("wrangler.jsonc").replace(/^ *\/\/.*$/gm, ""));
   machine.write("wrangler.jsonc", JSON.stringify(config));

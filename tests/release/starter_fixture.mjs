@@ -103,7 +103,9 @@ export const statusesOn = async (endpoint, _, { approvals }) =>
 
 /** Makes the app `starter` in the machine's folder, and uses it. Returns the paths to keep. */
 export async function recordStarter(machine, variables) {
-  await machine.unpack("conclave").run(0, "init", "starter", "--from", RELEASE, "--no-install");
+  await machine
+    .unpack("conclave")
+    .run(0, "init", "starter", "--template", "approvals", "--from", RELEASE, "--no-install");
   machine.folder = machine.file("starter");
   // The page is left out.
   const { build, assets, ...config } = JSON.parse(machine.read("wrangler.jsonc").replace(/^ *\/\/.*$/gm, ""));

@@ -15,7 +15,7 @@ let app;
 
 /** Applies the quick start's diff. The guide indents its lines differently. */
 function withTeam(source) {
-  const [, diff] = /^```diff worker\/shop\.ts\n([^]*?)^```$/m.exec(read("docs/quick-start.md"));
+  const [, diff] = /^```diff worker\/shop\.ts\n([^]*?)^```$/m.exec(read("apps/approvals/docs/quick-start.md"));
   const flat = (text) => text.replace(/^[-+]? */gm, "");
   const [removed, added] = [/^\+.*\n/gm, /^-.*\n/gm].map((other) => flat(diff.replace(other, "")));
   assert.ok(flat(source).includes(removed));
@@ -25,7 +25,7 @@ function withTeam(source) {
 before(async () => {
   machine.unpack("conclave", "@conclave/client", "@conclave/approvals").link("wrangler");
   const { startApp } = await import(pathToFileURL(machine.file("node_modules/conclave/testing/index.mjs")));
-  await machine.run(0, "init", "app", "--from", RELEASE, "--no-install");
+  await machine.run(0, "init", "app", "--template", "approvals", "--from", RELEASE, "--no-install");
   machine.folder = machine.file("app");
   machine.unpack("conclave");
   const { build, assets, ...config } = JSON.parse(machine.read("wrangler.jsonc").replace(/^ *\/\/.*$/gm, ""));

@@ -1,4 +1,5 @@
-// Uses the starter app as people do, by roles and labels. Start at `approveAfterLosingData`.
+// Uses the starter for approvals as people do, by roles and labels. Its login and its verify page are also those of the chat.
+// Start at `approveAfterLosingData`.
 
 /** @import { Browser, BrowserContext, BrowserContextOptions, Page } from "playwright-core" */
 import assert from "node:assert/strict";

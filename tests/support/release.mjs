@@ -105,19 +105,26 @@ export class UserMachine {
     return this;
   }
 
-  /** Makes the starter app, and continues in its folder. Its packages are links, because an install would take longer than a test. */
-  async initStarter() {
+  /** Makes a starter app, and continues in its folder. Its packages are links, because an install would take longer than a test. */
+  async initStarter(template = "chat") {
     Object.assign(this.env, { WRANGLER_SEND_METRICS: "false", CLOUDFLARE_CF_FETCH_ENABLED: "false", NO_COLOR: "1" });
     await this.unpack("conclave", "@conclave/client", "@conclave/approvals").run(
       0,
       "init",
       "app",
+      "--template",
+      template,
       "--from",
       RELEASE,
       "--no-install",
     );
     fs.renameSync(this.file("node_modules"), this.file("app/node_modules"));
     this.folder = this.file("app");
+    this.linkDependencies();
+  }
+
+  /** Links the packages of the project's `package.json` that the checkout has, and their commands. */
+  linkDependencies() {
     const { dependencies, devDependencies } = JSON.parse(this.read("package.json"));
     for (const name in { ...dependencies, ...devDependencies })
       if (fs.existsSync(path.join(root, "node_modules", name))) this.link(name);

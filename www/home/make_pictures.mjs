@@ -78,7 +78,7 @@ async function takeChat(browser) {
 async function takeApproval(browser) {
   const machine = new UserMachine();
   try {
-    await machine.initStarter();
+    await machine.initStarter("approvals");
     const app = new ApprovalApp(
       browser,
       await serving(machine.shell("npx wrangler dev --ip 127.0.0.1 --port 0 --inspector-port 0")),

@@ -16,7 +16,7 @@ const DETAILS = `With a KEY, it shows that request with its input and decisions.
 A list reads every request in its time, so give --to, --since or --status open if the agent has made many.
 No state says that a person has read a request. Nothing here is signed: \`conclave verify\` checks a receipt.
 
-Your Worker must give \`routeApprovals\` an \`authenticateOperator\`, as the starter app does. That chooses the agent.
+Your Worker must give \`routeApprovals\` an \`authenticateOperator\`, as the approvals' starter does. That chooses the agent.
 The command sends CONCLAVE_OPERATOR_TOKEN: from the environment, as \`conclave deploy\` made it in this folder,
 or, for this machine, from .dev.vars.
 

@@ -115,7 +115,7 @@ export class ConversationSteps {
   async #approval(/** @type {AbortSignal} */ signal) {
     const { agent, ask } = this.#settings;
     const [device] = this.#endpoints;
-    if (!agent || !ask) throw new Skip("needs --agent and --ask; --help has those of the starter app");
+    if (!agent || !ask) throw new Skip("needs --agent and --ask; --help has those of the approvals' starter");
     if (!device.user) throw new Skip("needs a user who is signed in; set CONCLAVE_COOKIE");
     const key = newName();
     const askedMs = stopwatch();

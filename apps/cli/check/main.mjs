@@ -27,7 +27,7 @@ The check leaves two retired devices or two names, some envelopes and a file, an
 request that --ask makes, and sends --agent one message. Run it while nobody else uses that agent.
 Exits with 0 if no step failed, even if some were skipped, with 1 if one failed, and with 130 after Ctrl-C.
 
-For the starter app:
+For the approvals' starter:
   conclave check https://my-app.example.org/conclave --agent shop --ask "/api/orders?id={key}"`;
 
 const check = defineCommand(

@@ -11,23 +11,37 @@ import { newSecret } from "../shared/secrets.mjs";
 import { install, MANAGER } from "./install.mjs";
 import { archiveName, checkArchive, gatewaysIn, ownReleaseFolder } from "./release_folder.mjs";
 
-/** The folders in `templates/`, each with its packages of Conclave and its own lines for `.dev.vars`. The folder `common` is added to each. */
+const STAND_IN_LOGIN = ["# Only for your own machine: see worker/login.ts.", "STAND_IN_LOGIN=local"];
+
+const OPERATOR_TOKEN = [
+  "# For the operator's commands on this machine. `conclave deploy` makes another one.",
+  `CONCLAVE_OPERATOR_TOKEN=${newSecret()}`,
+];
+
+const APPROVALS_SECRET = [
+  "# Lets your programs ask for approvals over HTTP. README.md says how to set one when you deploy.",
+  `APPROVALS_SECRET=whsec_${randomBytes(32).toString("base64")}`,
+];
+
+/** Each app has the files of its `folders` in `templates/`, its `packages` of Conclave, and its `variables` in `.dev.vars`. */
 const TEMPLATES = new Map([
   [
-    "react",
+    "chat",
     {
-      packages: ["@conclave/approvals", "@conclave/client", "conclave"],
-      variables: [
-        "# Only for your own machine: see worker/login.ts.",
-        "STAND_IN_LOGIN=local",
-        "# Lets your programs ask for approvals over HTTP. README.md says how to set one when you deploy.",
-        `APPROVALS_SECRET=whsec_${randomBytes(32).toString("base64")}`,
-        "# For `conclave approvals` and `conclave operate` on this machine. `conclave deploy` makes another one.",
-        `CONCLAVE_OPERATOR_TOKEN=${newSecret()}`,
-      ],
+      folders: ["common", "react", "chat"],
+      packages: ["@conclave/client", "conclave"],
+      variables: [...STAND_IN_LOGIN, ...OPERATOR_TOKEN],
     },
   ],
-  ["plain", { packages: ["@conclave/client", "conclave"], variables: [] }],
+  [
+    "approvals",
+    {
+      folders: ["common", "react", "approvals"],
+      packages: ["@conclave/approvals", "@conclave/client", "conclave"],
+      variables: [...STAND_IN_LOGIN, ...APPROVALS_SECRET, ...OPERATOR_TOKEN],
+    },
+  ],
+  ["plain", { folders: ["common", "plain"], packages: ["@conclave/client", "conclave"], variables: [] }],
 ]);
 
 const QUIET_LOG = ["# Otherwise the backend prints a line for every call.", "CONCLAVE_REQUEST_LOGGER=false"];
@@ -57,13 +71,13 @@ const IGNORED = [
 
 export const main = defineCommand(
   {
-    about: "Creates an app in which an agent asks a person for approval, and installs its packages.",
+    about: "Creates a chat app with its backend, and installs its packages.",
     argument: "FOLDER",
     options: {
       template: {
         type: "string",
         usage: "--template NAME",
-        help: "react: the approval app; plain: a chat without a framework [default: react]",
+        help: "chat, approvals or plain [default: chat]",
       },
       from: {
         type: "string",
@@ -72,13 +86,17 @@ export const main = defineCommand(
       },
       "no-install": { type: "boolean", usage: "--no-install", help: "Do not install the packages" },
     },
-    details: "FOLDER must be new or empty.",
+    details: `FOLDER must be new or empty. The templates:
+
+  chat       People sign in, and talk to each other and to the app's agent. In React.
+  approvals  An agent asks a person to approve a purchase. In React.
+  plain      The backend, and a small page without a framework or a login.`,
   },
   async (options, folder) => {
-    const { template = "react" } = options;
+    const { template = "chat" } = options;
     const needs = TEMPLATES.get(template);
     if (needs === undefined) {
-      throw new UsageFailure(`there is no template "${template}"; choose ${[...TEMPLATES.keys()].join(" or ")}`);
+      throw new UsageFailure(`there is no template "${template}"; choose one of ${[...TEMPLATES.keys()].join(", ")}`);
     }
     // The repository's own copy is not marked private, and must not send npm to the registry for these names.
     built("runtime");
@@ -86,7 +104,7 @@ export const main = defineCommand(
       throw new Failure(`${folder} is not empty; choose another name`);
     }
     const release = options.from ?? (manifest.private ? ownReleaseFolder() : undefined);
-    writeApp(folder, template, needs.variables, takePackages(folder, needs.packages, release));
+    writeApp(folder, needs, takePackages(folder, needs.packages, release));
     warnOfOldNode(folder);
     if (!options["no-install"]) await install(folder);
     const steps = [
@@ -128,10 +146,10 @@ function takePackages(folder, packages, release) {
   return { required: sources(packages), optional: gateways.length > 0 ? sources(gateways) : undefined };
 }
 
-/** @param {string} folder @param {string} template @param {string[]} variables @param {ReturnType<typeof takePackages>} sources */
-function writeApp(folder, template, variables, { required, optional }) {
+/** @param {string} folder @param {{ folders: string[], variables: string[] }} template @param {ReturnType<typeof takePackages>} sources */
+function writeApp(folder, { folders, variables }, { required, optional }) {
   const file = (/** @type {string} */ name) => path.join(folder, name);
-  for (const part of ["common", template]) copy(new URL(`templates/${part}`, import.meta.url), folder);
+  for (const part of folders) copy(new URL(`templates/${part}`, import.meta.url), folder);
   // Neither git nor npm would carry these two files in a template.
   fs.writeFileSync(file(".gitignore"), `${IGNORED.join("\n")}\n`);
   fs.writeFileSync(file(".dev.vars"), `${[...variables, ...QUIET_LOG].join("\n")}\n`);

@@ -1,7 +1,7 @@
 import react from "@vitejs/plugin-react";
 import { defineConfig, type Plugin } from "vite";
 
-// An injected script could use the device's key, and a site that frames this page could steal a click on "Approve".
+// An injected script could use the device's key, and a site that frames this page could steal a click.
 const POLICY =
   "default-src 'self'; script-src 'self' 'wasm-unsafe-eval'; object-src 'none'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'";
 
@@ -9,7 +9,7 @@ const POLICY =
 const headers: Plugin = {
   name: "headers",
   generateBundle() {
-    const source = `/*\n  Content-Security-Policy: ${POLICY}\n  Service-Worker-Allowed: /\n`;
+    const source = `/*\n  Content-Security-Policy: ${POLICY}\n`;
     this.emitFile({ type: "asset", fileName: "_headers", source });
   },
 };
@@ -30,10 +30,9 @@ export default defineConfig(async ({ command }) => ({
     host: "127.0.0.1",
     port: 8787,
     strictPort: true,
-    headers: { "Service-Worker-Allowed": "/" },
     // Vite serves every file of the project, and these have keys or messages. Cloudflare's plugin adds .dev.vars and .env.
     fs: { deny: ["**/.conclave/**", "**/backups/**", "*.db", "*.db-*", "history.jsonl", "receipt.json"] },
   },
   // Vite would find the service worker's imports only when it first runs, and then reload the page.
-  optimizeDeps: { include: ["@conclave/approvals/service-worker", "@conclave/client/service-worker"] },
+  optimizeDeps: { entries: ["index.html", "src/service_worker.ts"] },
 }));

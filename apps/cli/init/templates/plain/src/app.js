@@ -14,13 +14,15 @@ fields.to.value = to ?? fields.to.value;
 element("start").onsubmit = () => choose(fields.name.value);
 element("other").onclick = () => choose(to);
 
-if (name && to && localStorage.getItem(`chosen:${name}`)) open().then(chat, askAgain).catch(showProblem);
+if (name && to && localStorage.getItem(`chosen:${name}`)) open().then(allowPosts, askAgain).catch(showProblem);
 else element("start").hidden = false;
 
 /** Opens the agent. The first time, this makes its key and registers its name. */
 async function open() {
+  const credential = localStorage.getItem("key") ?? undefined;
   try {
-    return await Endpoint.open({ url: "/conclave", name, credential: localStorage.getItem("key") ?? undefined });
+    // With `onReadable`, the stored posts show while the store is still being checked.
+    return await Endpoint.open({ url: "/conclave", name, credential, onReadable: chat });
   } catch (error) {
     const key = error.code === "unauthenticated" && prompt("This deployment needs a key:");
     if (!key) throw error;
@@ -34,7 +36,16 @@ function askAgain(error) {
   showProblem(error);
 }
 
+function allowPosts(endpoint) {
+  chat(endpoint);
+  element("submit").disabled = false;
+}
+
+let shownEndpoint;
+
 function chat(endpoint) {
+  if (endpoint === shownEndpoint) return;
+  shownEndpoint = endpoint;
   document.title = document.querySelector("h1").textContent = `${name}, talking to ${to}`;
   element("other").textContent = `Open ${to}'s window`;
   element("other").href = `?${new URLSearchParams({ name: to, to: name })}`;

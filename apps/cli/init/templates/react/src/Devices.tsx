@@ -1,9 +1,9 @@
 import { useDevices } from "@conclave/client/react";
-import { Notifications } from "./Notifications.tsx";
+import type { ReactNode } from "react";
 import { Action, messageOf, SafetyNumber, Time } from "./parts.tsx";
 
 /** Each browser in which the user has signed in is a device, with a key of its own. */
-export function Devices() {
+export function Devices({ children }: { children?: ReactNode }) {
   const { devices = [], error, retire } = useDevices();
 
   return (
@@ -20,7 +20,9 @@ export function Devices() {
             </span>
             {state === "retired" && <span className="badge">Retired</span>}
             {state !== "retired" && !isCurrent && (
-              <Action run={() => confirm("This device can then never approve again. Retire it?") && retire(agent)}>
+              <Action
+                run={() => confirm("This device can then never write or sign again. Retire it?") && retire(agent)}
+              >
                 Retire
               </Action>
             )}
@@ -28,7 +30,7 @@ export function Devices() {
           </li>
         ))}
       </ul>
-      <Notifications />
+      {children}
       {error && <p role="alert">{messageOf(error)}</p>}
     </section>
   );

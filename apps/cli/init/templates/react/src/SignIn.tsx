@@ -1,11 +1,13 @@
+const description = document.querySelector<HTMLMetaElement>("meta[name=description]")?.content;
+
 /** The form of the stand-in login in worker/login.ts. */
 export function SignIn() {
   return (
     <main className="sign-in">
       <form className="card" method="post" action="/api/login">
         <img src="/favicon.svg" alt="" width="40" height="40" />
-        <h1>Purchases</h1>
-        <p className="quiet">An agent asks before it buys. You decide, and keep a receipt that anybody can check.</p>
+        <h1>{document.title}</h1>
+        <p className="quiet">{description}</p>
         <label>
           Email
           <input name="email" type="email" defaultValue="dana@example.org" autoComplete="email" required />

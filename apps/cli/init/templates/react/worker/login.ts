@@ -7,7 +7,7 @@ import { env } from "cloudflare:workers";
 // Only .dev.vars sets this variable, and no deploy uploads that file. Cloudflare refuses a Worker that throws here.
 if (env.STAND_IN_LOGIN !== "local") {
   throw new Error(
-    "The stand-in login lets anybody approve as anybody. To deploy, replace worker/login.ts. " +
+    "The stand-in login lets anybody sign in as anybody. To deploy, replace worker/login.ts. " +
       "To run on your own machine, put STAND_IN_LOGIN=local into .dev.vars.",
   );
 }

@@ -15,7 +15,7 @@ declare const self: {
 const describe: DescribePost = ({ content }, from) => {
   const { text, approval } = readContent(content);
   const body = contentText([{ type: "text", text }]);
-  return { title: nameOf(from), body, navigate: approval ? "/#approvals" : "/#messages" };
+  return { title: nameOf(from), body, navigate: approval ? "/#approvals" : "/" };
 };
 
 // The options are those of the provider in main.tsx. If that gets a `credential`, pass one here too.

@@ -23,7 +23,7 @@ export function Approvals() {
           <h2 id="approvals">Approvals</h2>
           <Action run={startOrder}>Start a purchase</Action>
         </div>
-        {/* In any other status, App.tsx says what is wrong. */}
+        {/* In any other status, Page.tsx says what is wrong. */}
         {error && status === "online" && <p role="alert">{messageOf(error)}</p>}
         {open.length === 0 && !error && (
           <p className="empty">

@@ -1,18 +1,15 @@
 import { ConclaveError } from "@conclave/client";
 import { useConnection, useEndpoint } from "@conclave/client/react";
-import type { SubmitEvent } from "react";
-import { Approvals } from "./Approvals.tsx";
-import { Devices } from "./Devices.tsx";
-import { Messages } from "./Messages.tsx";
+import type { ReactNode, SubmitEvent } from "react";
 import { Action, messageOf } from "./parts.tsx";
-import { SHOP } from "./shop.ts";
 
 /** With these errors, this browser's device does not open again. Only its user may delete it: it may have the only copy of a message. */
 const isBeyondRepair = (error: unknown) =>
   error instanceof ConclaveError &&
   ["key-used-elsewhere", "agent-lost", "corrupt", "registry-untrusted"].includes(error.code);
 
-export function App({ user }: { user: string }) {
+/** The frame around the app: who is signed in, and what is wrong with the connection. */
+export function Page({ user, children }: { user: string; children: ReactNode }) {
   const { status, error, retry, reset } = useConnection();
   const endpoint = useEndpoint();
 
@@ -26,10 +23,10 @@ export function App({ user }: { user: string }) {
   }
 
   return (
-    <>
+    <div className="page">
       <header>
         <img src="/favicon.svg" alt="" width="28" height="28" />
-        <h1>Purchases</h1>
+        <h1>{document.title}</h1>
         <span className="connection" role="status" data-status={status}>
           {status}
         </span>
@@ -39,28 +36,19 @@ export function App({ user }: { user: string }) {
         </form>
       </header>
 
-      <main className="columns">
-        <div>
-          {status === "failed" && (
-            <div role="alert" className="row">
-              {messageOf(error, "This page keeps trying.")} <Action run={retry}>Try again</Action>
-              {isBeyondRepair(error) && <Action run={reset}>Delete this device's history and start again</Action>}
-            </div>
-          )}
-          {status === "offline" && error && <p role="alert">{messageOf(error)}</p>}
-          {status === "retired" && (
-            <div role="alert" className="row">
-              This device is retired. <Action run={reset}>Delete its history and start again</Action>
-            </div>
-          )}
-          <Approvals />
+      {status === "failed" && (
+        <div role="alert" className="row">
+          {messageOf(error, "This page keeps trying.")} <Action run={retry}>Try again</Action>
+          {isBeyondRepair(error) && <Action run={reset}>Delete this device's history and start again</Action>}
         </div>
-
-        <aside hidden={status === "failed"}>
-          <Messages address={SHOP} />
-          <Devices />
-        </aside>
-      </main>
-    </>
+      )}
+      {status === "offline" && error && <p role="alert">{messageOf(error)}</p>}
+      {status === "retired" && (
+        <div role="alert" className="row">
+          This device is retired. <Action run={reset}>Delete its history and start again</Action>
+        </div>
+      )}
+      {children}
+    </div>
   );
 }

@@ -1,0 +1,42 @@
+import { Chat, ConversationList, useDevices, useSelectedConversation } from "@conclave/client/react";
+import { Devices } from "./Devices.tsx";
+import { NewConversation } from "./NewConversation.tsx";
+import { Notifications } from "./Notifications.tsx";
+import { Page } from "./Page.tsx";
+
+/** The list and the open conversation. A narrow screen shows one of the two: see app.css. */
+export function App({ user }: { user: string }) {
+  const { address, select } = useSelectedConversation();
+
+  return (
+    <Page user={user}>
+      <main className="inbox" data-shows={address ? "chat" : "list"}>
+        <aside>
+          <OtherDevices />
+          <NewConversation />
+          <ConversationList selected={address} onSelect={select} />
+          <Devices>
+            {/* Without `invitations`, the first post of a stranger would cause no notification. */}
+            <Notifications invitations />
+          </Devices>
+        </aside>
+        <div className="conversation">
+          <a href="#">← Conversations</a>
+          <Chat address={address} verifyUrl="/conclave/verify/" autoFocus />
+        </div>
+      </main>
+    </Page>
+  );
+}
+
+/** Somebody who signs in on a second device expects the first one's conversations. This says why they are missing. */
+function OtherDevices() {
+  const { devices = [] } = useDevices();
+  if (!devices.some(({ isCurrent, state }) => !isCurrent && state !== "retired")) return null;
+  return (
+    <p className="note">
+      You have also signed in on another device. Its conversations are not here, because only the devices in a
+      conversation have its keys.
+    </p>
+  );
+}

@@ -1,0 +1,47 @@
+import { useEndpoint, useSelectedConversation } from "@conclave/client/react";
+import { useState } from "react";
+import { Action, useAction } from "./parts.tsx";
+
+/** Begins a conversation with the app's agent or with another person, or opens the one that exists. */
+export function NewConversation() {
+  const { selectWith } = useSelectedConversation();
+  const isOpen = useEndpoint() !== undefined;
+  const [email, setEmail] = useState("");
+
+  async function writeToAssistant() {
+    const response = await fetch("/api/assistant", { method: "POST" });
+    if (!response.ok) throw new Error("The assistant is unavailable for now. Try again later.");
+    await selectWith([await response.json()]);
+  }
+
+  // With the stand-in login, a user's id is the email address. With your own, look the id up here. List more users for a group.
+  const writeToPerson = useAction(async () => {
+    await selectWith([`user:${email.toLowerCase()}`]);
+    setEmail("");
+  });
+
+  return (
+    <fieldset className="begin" aria-label="New conversation" disabled={!isOpen}>
+      <Action className="primary" run={writeToAssistant}>
+        Write to the assistant
+      </Action>
+      <form
+        onSubmit={(event) => {
+          event.preventDefault();
+          writeToPerson.start();
+        }}
+      >
+        <input
+          type="email"
+          aria-label="Write to a person"
+          placeholder="A person's email"
+          value={email}
+          onChange={({ target }) => setEmail(target.value)}
+          required
+        />
+        <button aria-disabled={writeToPerson.isRunning}>Write</button>
+      </form>
+      {writeToPerson.problem}
+    </fieldset>
+  );
+}

@@ -1,0 +1,33 @@
+// The Worker: Conclave's backend at /conclave/, and the app's own routes at /api/.
+
+import { agentWithSecret, routeOperator } from "@conclave/client/cloudflare";
+import { routeConclave } from "conclave/worker";
+import { authenticate, routeLogin } from "./login.ts";
+
+export { ConclaveEntrypoint, ConclaveRegistry, ConclaveSequencer, ConclaveShard } from "conclave/worker";
+export { Assistant } from "./assistant.ts";
+
+export default {
+  async fetch(request, env, ctx) {
+    // For `npx conclave operate`, which checks the assistant and erases a user from it.
+    const authenticateOperator = agentWithSecret("assistant", env.CONCLAVE_OPERATOR_TOKEN);
+    return (
+      (await routeConclave(request, env, ctx, { authenticate })) ??
+      (await routeOperator(request, env.Assistant, { authenticateOperator })) ??
+      routeApp(request, env)
+    );
+  },
+} satisfies ExportedHandler<Env>;
+
+async function routeApp(request: Request, env: Env): Promise<Response> {
+  const { origin, pathname } = new URL(request.url);
+  // Another site can make a browser send a form here, with the user's cookie.
+  if ((request.headers.get("origin") ?? origin) !== origin) return new Response(null, { status: 403 });
+
+  if (request.method === "POST" && pathname === "/api/assistant") {
+    if ((await authenticate(request)) === null) return new Response(null, { status: 401 });
+    // Nobody can write to the assistant until it has registered its name. `start` does that, and returns its address.
+    return Response.json(await env.Assistant.getByName("assistant").start());
+  }
+  return (await routeLogin(request)) ?? new Response(null, { status: 404 });
+}

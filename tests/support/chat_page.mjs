@@ -1,0 +1,30 @@
+// What a person does in a page that has `<Chat>`.
+
+/** @import { Page } from "playwright-core" */
+
+/** @param {Page} page @param {string} name */
+export const press = (page, name) =>
+  page
+    .getByRole("button", { name, exact: true })
+    .or(page.getByRole("link", { name, exact: true }))
+    .click();
+
+/** @param {Page} page @param {string} text */
+export async function send(page, text) {
+  await page.getByRole("textbox", { name: "Message" }).fill(text);
+  await press(page, "Send");
+}
+
+/** @param {Page} page @param {string} text */
+export const showsCertified = (page, text) =>
+  page.locator(".conclave-post[data-status=certified]", { hasText: text }).waitFor();
+
+/**
+ * Exports the open conversation into `file`.
+ * @param {Page} page @param {string} file
+ */
+export async function exportTo(page, file) {
+  await press(page, "Export");
+  const [download] = await Promise.all([page.waitForEvent("download"), press(page, "Save the file")]);
+  await download.saveAs(file);
+}

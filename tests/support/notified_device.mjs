@@ -1,0 +1,87 @@
+// @ts-nocheck
+// A browser profile whose service worker gets pushes. Chromium cannot reach its push service here. So the page subscribes at a local one,
+// and DevTools delivers its payloads.
+
+import { chromium } from "playwright-core";
+import { LAUNCH } from "./browser.mjs";
+import { SOON_MS, until } from "./until.mjs";
+
+export class NotifiedDevice {
+  #origin;
+  #subscription;
+  #devtools;
+  #registrationId;
+  #worker;
+  /** How many of the subscription's payloads came before `goAway`. They are never delivered. */
+  #skipped = 0;
+  #delivered = 0;
+
+  /** Neither a private profile nor the headless shell has notifications. So this is a browser of its own, with its profile in `folder`. */
+  static async launch(folder, origin, pushService) {
+    const options = { ...LAUNCH, baseURL: origin, permissions: ["notifications"] };
+    const device = new NotifiedDevice(await chromium.launchPersistentContext(folder, options), origin, pushService);
+    await device.#prepare();
+    return device;
+  }
+
+  constructor(context, origin, pushService) {
+    this.context = context;
+    this.#origin = origin;
+    this.#subscription = pushService.subscription();
+  }
+
+  async #prepare() {
+    const { context } = this;
+    context.setDefaultTimeout(2 * SOON_MS);
+    await context.addInitScript(({ endpoint, keys }) => {
+      const getKey = (name) => Uint8Array.fromBase64(keys[name], { alphabet: "base64url" }).buffer;
+      if (isSecureContext) PushManager.prototype.subscribe = async () => ({ endpoint, getKey });
+    }, this.#subscription.toJSON());
+    this.#devtools = await context.newCDPSession(context.pages()[0]);
+    this.#devtools.on(
+      "ServiceWorker.workerVersionUpdated",
+      ({ versions }) => (this.#registrationId ??= versions[0]?.registrationId),
+    );
+    await this.#devtools.send("ServiceWorker.enable");
+  }
+
+  /** Closes the app's page, which must have enabled push. */
+  async goAway(page) {
+    await page.close();
+    [this.#worker] = this.context.serviceWorkers();
+    await this.#worker.evaluate((endpoint) => {
+      // The init script does not reach the worker. Without a subscription, each push would try the real service for up to 20 seconds.
+      PushManager.prototype.getSubscription = async () => ({ endpoint });
+      // Chromium forgets a notification that is listed while it is being shown. So `pushUntil` looks only when every push has ended.
+      const { waitUntil } = ExtendableEvent.prototype;
+      self.endedPushes = 0;
+      PushEvent.prototype.waitUntil = function (work) {
+        const count = () => (self.endedPushes += 1);
+        waitUntil.call(this, work.finally(count));
+      };
+    }, this.#subscription.toJSON().endpoint);
+    this.#skipped = this.#subscription.payloads.length;
+    this.#delivered = 0;
+  }
+
+  /** Delivers the pushes until `find` returns something for the shown notifications, each a `text` and its `link`. Resolves with that. */
+  pushUntil(what, find) {
+    const probe = async () => {
+      for (const payload of this.#subscription.payloads.slice(this.#skipped + this.#delivered)) {
+        const push = { origin: this.#origin, registrationId: this.#registrationId, data: JSON.stringify(payload) };
+        await this.#devtools.send("ServiceWorker.deliverPushMessage", push);
+        this.#delivered += 1;
+      }
+      const ended = await this.#worker.evaluate(() => self.endedPushes);
+      return ended === this.#delivered && find(await this.#shown());
+    };
+    return until(what, probe, 2 * SOON_MS, 200);
+  }
+
+  #shown() {
+    return this.#worker.evaluate(async () => {
+      const all = await self.registration.getNotifications();
+      return all.map(({ title, body, data }) => ({ text: `${title}: ${body}`, link: data.navigate }));
+    });
+  }
+}
