@@ -359,7 +359,10 @@ const SCRIPTS = {
     "function Transcript": ["browser/shown_code", "the README's chat shows"],
   },
   "docs/testing.md": { startApp: ["release/own_worker", "the guide's test passes"] },
-  "docs/vite.md": { "import.meta.env": ["release/vite_guide", "two tabs certify a post"] },
+  "docs/vite.md": {
+    listenForPush: ["release/vite_guide", "a seller who is away is notified"],
+    "function Messages": ["release/vite_guide", "a seller who is away is notified"],
+  },
   "docs/troubleshooting.md": {
     "logger: console": (code) => stage.run(code).then(() => stage.prints(/own post certified conversation=agent:bob/)),
   },

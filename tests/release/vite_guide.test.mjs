@@ -1,114 +1,147 @@
-// Follows docs/vite.md in an app of the oldest supported Vite. The files, commands and addresses come from the page, with other ports.
-// The packages are unpacked and not installed, and the link is not delayed, because this tests the page. Each test continues the one before.
+// Follows docs/vite.md in `support/existing_app`, a marketplace with its own Worker and login that knows nothing of Conclave. Every
+// change comes from the page. The link is not delayed, because this tests the page. Each test continues the one before.
 
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { archiveName } from "../../apps/cli/init/release_folder.mjs";
+import { assertAccessibleInBothThemes } from "../support/accessibility.mjs";
 import { launch } from "../support/browser.mjs";
-import { KeySetServer, keyPair, now, sign } from "../support/issuer.mjs";
-import { root, serve, tool } from "../support/project.mjs";
-import { UserMachine, assertServesNoSecret, finished, pressCtrlC, ready, serving } from "../support/release.mjs";
-import { LOCAL, read, samplesOf } from "../support/samples.mjs";
+import { exportTo, press, send, showsCertified } from "../support/chat_page.mjs";
+import { NotifiedDevice } from "../support/notified_device.mjs";
+import { root, tool, unpack } from "../support/project.mjs";
+import { PushReceiver } from "../support/push.mjs";
+import { UserMachine, assertServesNoSecret, finished, pressCtrlC, serving } from "../support/release.mjs";
+import { read, samplesOf } from "../support/samples.mjs";
 import { SOON_MS } from "../support/until.mjs";
 
 const GUIDE = "docs/vite.md";
-const [commands, environment, config, html, script, variables, diff] = samplesOf(GUIDE, "\\w+").map(({ code }) => code);
-const [BOB, ALICE] = read(GUIDE).match(/(?<=<http:\/\/localhost:5173)[^>]+/g);
-const [, SHOWN] = /Both tabs show `(.+?)`/.exec(read(GUIDE));
+const LINES_MAX = 40;
+const PACKAGES = ["conclave", "@conclave/client"];
+const PLUGIN = "@cloudflare/vite-plugin";
 
-const VITE = [process.execPath, path.join(root, "tests/oldest/node_modules/vite/bin/vite.js")];
+const [install, ...blocks] = samplesOf(GUIDE, "\\w+");
+const newFiles = read(GUIDE).match(/(?<=Save this as `)[^`]+/g);
 
-describe("the guide for an existing Vite app", () => {
+/** A diff's fence names its file. Any other block is a new file, which is a diff that only adds. */
+const changes = blocks.map(({ label, code }) =>
+  label ? { file: label, diff: code } : { file: newFiles.shift(), diff: code.replace(/^(?=.*\n)/gm, "+") },
+);
+
+/** The app takes the versions of its tools, and TypeScript's settings, from the starter. */
+const FROM_THE_STARTER = ["package.json", "tsconfig.json", "worker/tsconfig.json"];
+
+describe("the guide for an existing app", () => {
   const user = new UserMachine();
-  const [installClient, installCommand, startBackend] = commands.trim().split("\n");
-  let browser, backend;
+  let browser, pushService, server, origin, seller, buyer;
+
+  /** A real install would double this test's time, and quick_start.test.mjs has one. Only Cloudflare's plugin is not in the checkout. */
+  async function installQuickly() {
+    assert.equal(install.code, `npm install ${PACKAGES.map((name) => `./packages/${archiveName(name)}`).join(" ")}\n`);
+    user.unpack(...PACKAGES).linkDependencies();
+    const version = JSON.parse(user.read("package.json")).devDependencies[PLUGIN];
+    const archive = (await finished(user.shell(`npm pack --silent ${PLUGIN}@${version}`))).trim();
+    unpack(user.file(archive), user.file(`node_modules/${PLUGIN}`));
+    for (const name in JSON.parse(user.read(`node_modules/${PLUGIN}/package.json`)).dependencies) user.link(name);
+    for (const name of ["@types/react", "@types/react-dom"])
+      fs.symlinkSync(path.join(root, "tests/logins/node_modules", name), user.file(`node_modules/${name}`));
+  }
+
+  function apply({ file, diff }) {
+    const [removed, added] = [/^\+.*\n/gm, /^-.*\n/gm].map((other) => diff.replace(other, "").replace(/^./gm, ""));
+    const source = removed === "" ? "" : user.read(file);
+    assert.ok(source.includes(removed), removed);
+    user.write(
+      file,
+      source.replace(removed, () => added),
+    );
+  }
+
+  async function signIn(context, name) {
+    const page = await context.newPage();
+    await page.goto(origin);
+    await page.getByLabel("Name").fill(name);
+    await press(page, "Sign in");
+    await page.getByRole("button", { name: "Notify me" }).waitFor();
+    return page;
+  }
 
   before(async () => {
-    for (const [line, name] of [
-      [installClient, "@conclave/client"],
-      [installCommand, "conclave"],
-    ]) {
-      assert.ok(line.endsWith(` ./packages/${archiveName(name)}`), line);
-      user.unpack(name);
-    }
-    fs.mkdirSync(user.file("node_modules/.bin"));
-    fs.symlinkSync("../conclave/conclave.mjs", user.file("node_modules/.bin/conclave"));
-    user.write("package.json", JSON.stringify({ type: "module" }));
-    user.write("index.html", `<!doctype html><meta charset="utf-8"><body>${html}</body>`);
-    user.write("src/chat.ts", script);
-    user.write("vite.config.js", `export default { ${config} };`);
+    Object.assign(user.env, { WRANGLER_SEND_METRICS: "false", CLOUDFLARE_CF_FETCH_ENABLED: "false", NO_COLOR: "1" });
+    fs.cpSync(path.join(root, "tests/support/existing_app"), user.folder, { recursive: true });
+    for (const file of FROM_THE_STARTER) user.write(file, read(`apps/cli/init/templates/react/${file}`));
+    await installQuickly();
+    for (const change of changes) apply(change);
+    pushService = await PushReceiver.start();
+    user.write(".dev.vars", `CONCLAVE_PUSH_LOCAL_ORIGINS=${pushService.origin}\n`);
+    server = user.shell("npm run dev -- --host 127.0.0.1 --port 0");
+    origin = await serving(server);
+    // Vite loads the Worker at its first request. On a busy machine, that takes longer than a page waits for an answer.
+    await fetch(`${origin}/api/me`);
     browser = await launch();
+    seller = await NotifiedDevice.launch(user.file("../profile"), origin, pushService);
   });
   after(async () => {
-    await browser?.close();
+    await Promise.all([browser?.close(), seller?.context.close(), pushService?.stop()]);
     await user.stop();
   });
 
-  /** Starts the backend, and writes its address into `file`. */
-  async function startBackendFor(file) {
-    backend = user.shell(startBackend);
-    user.write(file, environment.replace(LOCAL, await ready(backend)));
-  }
+  test("the reader writes as many lines as the page says, at most 40, and a formatter changes none", () => {
+    const lines = changes.flatMap(({ diff }) => diff.match(/^\+.*\S/gm));
+    assert.ok(lines.length <= LINES_MAX, `${lines.length} lines`);
+    assert.match(read(GUIDE), new RegExp(`You add or change ${lines.length} lines`));
+    for (const { file } of changes) {
+      // The project's formatter takes only scripts. JSON is formatted as the argument of a call.
+      const isJson = file.endsWith(".jsonc");
+      const input = isJson ? `use(${user.read(file).trim()});\n` : user.read(file);
+      const flags = [`--stdin-file-path=${isJson ? "settings.js" : file}`];
+      if (isJson) flags.push("--quote-properties=preserve", "--trailing-commas=none");
+      assert.equal(execFileSync(tool("biome"), ["format", ...flags], { cwd: root, input, encoding: "utf8" }), input);
+    }
+  });
 
-  /** Opens the first address, the second, and the first again. The second tab sends "Hello", and both must show `shown`. */
-  async function certifies(addresses, shown, firstProblem = /^$/) {
+  test("the dev server serves no secret", () => assertServesNoSecret(user, origin, ".wrangler/state/probe.sqlite"));
+
+  test("a seller who is away is notified of a buyer, and the notification of a later post leads to their chat", async () => {
+    const first = await signIn(seller.context, "ben");
+    await press(first, "Notify me");
+    await first.getByRole("button", { name: "Notify me" }).waitFor({ state: "detached" });
+    await seller.goAway(first);
+
     const context = await browser.newContext();
     context.setDefaultTimeout(2 * SOON_MS);
-    const tabs = [await context.newPage(), await context.newPage()];
-    const problemOn = async (index) => {
-      await tabs[index].goto(addresses[index]);
-      await tabs[index].locator("button:enabled, [role=alert]:not(:empty)").waitFor();
-      return tabs[index].locator("[role=alert]").textContent();
-    };
-    assert.match(await problemOn(0), firstProblem);
-    assert.equal(await problemOn(1), "");
-    assert.equal(await problemOn(0), "");
-    await tabs[1].getByLabel("Message").fill("Hello");
-    await tabs[1].getByRole("button", { name: "Send" }).click();
-    for (const tab of tabs) await tab.getByRole("log").getByText(shown).waitFor();
-    await context.close();
-  }
+    buyer = await signIn(context, "ann");
+    await press(buyer, "Write to ben");
+    await send(buyer, "Is it still for sale?");
+    await seller.pushUntil("the plain notification", (shown) => shown.some(({ text }) => text === "New message: "));
+    await showsCertified(buyer, "Is it still for sale?");
 
-  test("the script has no type error", async () => {
-    user.link("vite");
-    await finished(
-      user.spawn([tool("tsc"), "--noEmit", "--strict", "--skipLibCheck", "--types", "vite/client", "src/chat.ts"]),
-    );
+    const second = await seller.context.newPage();
+    await second.goto(origin);
+    await second.locator(".conclave-line", { hasText: "ann" }).click();
+    await send(second, "Yes");
+    await showsCertified(buyer, "Yes");
+    await seller.goAway(second);
+
+    await send(buyer, "I take it");
+    const { link } = await seller.pushUntil("the post", (shown) => shown.find(({ text }) => text === "ann: I take it"));
+    const third = await seller.context.newPage();
+    await third.goto(link);
+    await showsCertified(third, "I take it");
+    await assertAccessibleInBothThemes(third);
+    assert.doesNotMatch(server.lines.join("\n") + server.stderr, /WARNING|reloading/);
   });
 
-  test("two tabs certify a post under the dev server, which prints no warning and serves no secret", async () => {
-    await startBackendFor(".env.development");
-    const vite = user.spawn([...VITE, "--host", "127.0.0.1"]);
-    const origin = await serving(vite);
-    await certifies([origin + BOB, origin + ALICE], SHOWN);
-    assert.equal(vite.stderr, "");
-    await assertServesNoSecret(user, origin);
-    await Promise.all([vite, backend].map(pressCtrlC));
+  test("the buyer exports the conversation, and the command checks it", async () => {
+    await exportTo(buyer, user.file("history.jsonl"));
+    assert.match(await user.run(4, "verify", "history.jsonl"), /3 messages between user "ann" and user "ben"/);
+    await pressCtrlC(server);
   });
 
-  test("two users of the app's login certify a post in the built app", async (t) => {
-    const pair = await keyPair("login", "ES256");
-    const keySet = await KeySetServer.start([pair]);
-    t.after(() => keySet.stop());
-    const site = await serve(user.file("dist"));
-    t.after(() => site.stop());
-    const settings = variables.replace("https://login.example/jwks.json", keySet.url);
-    user.write(".dev.vars", `${settings}CONCLAVE_ALLOWED_ORIGINS=${site.url}\n`);
-    await startBackendFor(".env.production");
-
-    let changed = script;
-    for (const hunk of diff.matchAll(/((?:^-.*\n)+)((?:^\+.*\n)+)/gm)) {
-      const [removed, added] = hunk.slice(1).map((lines) => lines.replace(/^./gm, ""));
-      assert.ok(changed.includes(removed), removed);
-      changed = changed.replace(removed, added);
-    }
-    user.write("src/chat.ts", `const accessToken = () => query.get("token");\n${changed}`);
-    await finished(user.spawn([...VITE, "build"]));
-
-    const claims = { iss: "https://login.example", aud: "my-app", exp: now() + 3600 };
-    const address = async (sub, to) => `${site.url}/?to=${to}&token=${await sign(pair, { ...claims, sub })}`;
-    await certifies([await address("42", "7"), await address("7", "42")], "user:7: Hello (certified)", /user:7/);
+  test("the app has the right types, builds, and passes a dry run of the deploy", async () => {
+    await finished(user.shell("npx tsc && npx tsc --project worker && npm run build"));
+    assert.doesNotMatch(await user.run(0, "deploy", "--dry-run"), /warning:/);
   });
 });
