@@ -6,7 +6,7 @@ import { counted } from "../words.js";
 import { addressFor, type Role, roomAddress } from "./cast.js";
 
 export const FIRST_POST =
-  "Welcome! Ben is selling his bike. Let’s agree on the price here, so that nobody can deny it later.";
+  "Welcome! Ben is selling his bike. Let’s agree on the price here, so that we can all prove it later.";
 const OFFER = "It’s yours for 120, lights included.";
 const HELP =
   "I’m a small program, and a member like you. Write “Tally, check” and I’ll verify my copy of this history.";

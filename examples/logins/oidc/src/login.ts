@@ -27,7 +27,7 @@ export async function currentUser(): Promise<string> {
   const query = new URLSearchParams(location.search);
   if (query.has("code")) await users.signinCallback();
   if (query.has("signed-out")) await users.removeUser();
-  history.replaceState(null, "", location.pathname);
+  history.replaceState(null, "", location.pathname + location.hash);
   const user = await accessToken().then(
     () => users.getUser(),
     // Expected: there is no login that can be renewed.

@@ -75,6 +75,17 @@ export class Session {
     this.#set(OPENING);
   }
 
+  /** Resolves with the endpoint when its opening has ended, or rejects with the failure. */
+  async whenOpen(): Promise<Endpoint> {
+    while (this.#state.status === "opening") {
+      await new Promise<void>((resolve) => {
+        const stop = this.subscribe(() => (stop(), resolve()));
+      });
+    }
+    if (this.#state.status === "failed") throw this.#state.error;
+    return this.#state.endpoint;
+  }
+
   /** Opens again after a failure. */
   readonly retry = (): void => {
     if (this.#state.status !== "failed") return;

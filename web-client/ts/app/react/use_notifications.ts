@@ -12,6 +12,8 @@ import { useConnection, useEndpoint } from "./provider.js";
 export interface NotificationsOptions extends PushOptions {
   /** The title of the notification that shows until the post is read. The default is "New message". */
   readonly title?: string;
+  /** The page that a click on a notification opens. The default is the current one, so set it if this hook runs on several pages. */
+  readonly navigate?: string;
 }
 
 /** The result of {@link useNotifications}. */
@@ -31,13 +33,18 @@ export interface NotificationsState {
   disable(): Promise<void>;
 }
 
-/** How the last attempt to subscribe has ended. */
+/** How the last change on this page has ended. */
 interface Attempt {
   readonly endpoint: Endpoint;
+  readonly status: "on" | "off";
   readonly error?: Error;
 }
 
-const checkOptions = /* @__PURE__ */ optionCheck<NotificationsOptions>({ title: true, invitations: true });
+const checkOptions = /* @__PURE__ */ optionCheck<NotificationsOptions>({
+  title: true,
+  navigate: true,
+  invitations: true,
+});
 
 /** `navigator.serviceWorker.ready` would wait for ever, unless the worker's scope includes the page. */
 async function register(script: string | URL): Promise<ServiceWorkerRegistration> {
@@ -56,7 +63,7 @@ async function register(script: string | URL): Promise<ServiceWorkerRegistration
 
 /**
  * Notifies the person of new posts on this device, also while no tab is open. The device remembers the choice. A click on a notification
- * opens the current page, where {@link useSelectedConversation} selects the post's conversation.
+ * opens the page `navigate`, where {@link useSelectedConversation} selects the post's conversation.
  *
  * @example
  * ```tsx
@@ -70,7 +77,7 @@ async function register(script: string | URL): Promise<ServiceWorkerRegistration
  */
 export function useNotifications(serviceWorker: string | URL, options: NotificationsOptions = {}): NotificationsState {
   checkOptions(options);
-  const { title = "New message", invitations = false } = options;
+  const { title = "New message", navigate: page, invitations = false } = options;
   const endpoint = useEndpoint();
   const connection = useConnection();
   const [last, setLast] = useState<Attempt | undefined>(undefined);
@@ -78,19 +85,25 @@ export function useNotifications(serviceWorker: string | URL, options: Notificat
   const available = endpoint !== undefined && "PushManager" in globalThis ? endpoint : undefined;
 
   async function subscribe(open: Endpoint): Promise<void> {
-    const navigate = location.origin + location.pathname;
+    const navigate = new URL(page ?? location.pathname + location.search, location.href).href;
     await open.enablePush({ registration: await register(serviceWorker), title, navigate }, { invitations });
-    setLast({ endpoint: open });
+    setLast({ endpoint: open, status: "on" });
   }
 
   // Since the last visit, a new build may have renamed the script, or the person may have withdrawn the permission.
   useEffect(() => {
-    if (available?.state.push) subscribe(available).catch((error: Error) => setLast({ endpoint: available, error }));
+    if (!available?.state.push) return undefined;
+    subscribe(available).catch((error: Error) => {
+      // The earlier subscription goes on, and the next visit renews it.
+      if (error instanceof ConclaveError && error.retryable)
+        available.log.onFailure("renewing the notifications")(error);
+      else setLast({ endpoint: available, status: "off", error });
+    });
     return undefined;
-  }, [available, String(serviceWorker), title, invitations]);
+  }, [available, String(serviceWorker), title, page, invitations]);
 
   return {
-    status: available === undefined ? "unavailable" : attempt && !attempt.error ? "on" : "off",
+    status: available === undefined ? "unavailable" : (attempt?.status ?? (available.state.push ? "on" : "off")),
     error: connection.status === "failed" ? connection.error : attempt?.error,
     async enable() {
       if (endpoint === undefined) throw connection.error ?? new ConclaveError("closed", "the endpoint is not open");
@@ -101,7 +114,7 @@ export function useNotifications(serviceWorker: string | URL, options: Notificat
     },
     async disable() {
       await endpoint?.disablePush();
-      setLast(undefined);
+      setLast(endpoint && { endpoint, status: "off" });
     },
   };
 }

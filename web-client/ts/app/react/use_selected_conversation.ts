@@ -4,21 +4,25 @@
  */
 import { useEffect, useState } from "react";
 import type { Party } from "../../rules/content/statement.js";
-import { ConclaveError } from "../../rules/errors.js";
 import type { Address } from "../../rules/types.js";
 import { addressWith } from "../conversations/address_with.js";
-import { useConnection, useEndpoint } from "./provider.js";
+import { omitsDevice } from "../conversations/rules/membership.js";
+import { useReadable, useSession } from "./provider.js";
+import { useConversation } from "./use_conversations.js";
 
 /** The result of {@link useSelectedConversation}. The functions need no `this`. */
 export interface SelectedConversation {
-  /** `undefined` if none is selected, and during the first render. A link can have any text here, and a view reports an invalid one. */
+  /**
+   * `undefined` if none is selected, and during the first render. A link can have any text here, and a view reports an invalid one.
+   * A `group:` of other people counts as none, because a post would begin a new group with all of them.
+   */
   readonly address: Address | undefined;
   /** Selects a conversation, or none. */
   select(address: Address | undefined): void;
   /**
    * Selects the conversation with these users and agents, which may be a new one.
    *
-   * @throws the errors of {@link app!addressWith addressWith}. Until the endpoint is open, `closed` or the error of its opening.
+   * @throws the errors of {@link app!addressWith addressWith}, or that of the endpoint's opening, for which it waits.
    */
   selectWith(members: readonly Party[]): Promise<void>;
 }
@@ -41,8 +45,8 @@ function select(address: Address | undefined): void {
  * ```
  */
 export function useSelectedConversation(): SelectedConversation {
-  const endpoint = useEndpoint();
-  const { error } = useConnection();
+  const endpoint = useReadable();
+  const [, session] = useSession(() => undefined);
   const [address, setAddress] = useState<Address | undefined>(undefined);
   useEffect(() => {
     const follow = (): void => setAddress(addressInPage());
@@ -51,9 +55,12 @@ export function useSelectedConversation(): SelectedConversation {
     return () => removeEventListener("hashchange", follow);
   }, []);
 
+  // If the group has another device of the own user, its view says so, and takes no post.
+  const isOfOthers = address !== undefined && endpoint !== undefined && omitsDevice(address, endpoint);
+  const { error } = useConversation(isOfOthers ? address : undefined);
+
   async function selectWith(members: readonly Party[]): Promise<void> {
-    if (endpoint === undefined) throw error ?? new ConclaveError("closed", "the endpoint is not open");
-    select(await addressWith(endpoint, members));
+    select(await addressWith(await session.whenOpen(), members));
   }
-  return { address, select, selectWith };
+  return { address: isOfOthers && error === undefined ? undefined : address, select, selectWith };
 }

@@ -2,7 +2,7 @@ import { useEndpoint, useSelectedConversation } from "@conclave/client/react";
 import { useState } from "react";
 import { Action, useAction } from "./parts.tsx";
 
-/** Begins a conversation with the app's agent or with another person, or opens the one that exists. */
+/** Begins a conversation with the app's agent or with another person. If these two devices have one already, it opens that. */
 export function NewConversation() {
   const { selectWith } = useSelectedConversation();
   const isOpen = useEndpoint() !== undefined;

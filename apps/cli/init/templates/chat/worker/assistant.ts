@@ -7,6 +7,6 @@ export class Assistant extends AgentObject<Env> {
   /** Gets each post once it is certified, and returns the reply. This is where a model would go. */
   protected onMessage({ content }: Message) {
     const words = contentText(content).match(/\S+/g)?.length ?? 0;
-    return `We have both signed your ${words === 1 ? "word" : `${words} words`}, so neither of us can deny that post.`;
+    return `We have both signed and stored your ${words === 1 ? "word" : `${words} words`}.`;
   }
 }

@@ -11,6 +11,7 @@ export function Notifications(options: NotificationsOptions) {
   return (
     <>
       {error && <p role="alert">The notifications have stopped. {messageOf(error)}</p>}
+      {error && <Action run={disable}>Leave them off</Action>}
       <Action run={enable}>Notify me on this device</Action>
     </>
   );
