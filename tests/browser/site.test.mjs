@@ -53,10 +53,10 @@ describe("the site", () => {
     });
   }
 
-  test("the home page and the quick start cut off no sample, and show two pictures alike and nearly at their own size", async () => {
+  test("the home page and the approvals' quick start cut off no sample, and show two pictures alike and nearly at their own size", async () => {
     const views = [
       ...[PHONE, { width: 900, height: 900 }, DESK].map((viewport) => ["/", viewport]),
-      ...[PHONE, DESK].map((viewport) => ["/docs/quick-start/", viewport]),
+      ...[PHONE, DESK].map((viewport) => ["/docs/approvals/quick-start/", viewport]),
     ];
     for (const [address, viewport] of views) {
       const page = await visit(address, { viewport });
@@ -77,12 +77,17 @@ describe("the site", () => {
   test("the pictures of the home page and of a guide follow dark mode", async () => {
     for (const [colorScheme, end] of Object.entries({ light: ".webp", dark: "-dark.webp" })) {
       const page = await visit("about:blank", { colorScheme });
-      for (const address of ["/", "/docs/quick-start/"]) {
+      const pictures = { "/": ["room", "report"], "/docs/approvals/quick-start/": ["approval", "receipt"] };
+      for (const [address, names] of Object.entries(pictures)) {
         await page.goto(address);
         const shown = await page
           .locator('main img[src$=".webp"]')
           .evaluateAll((all) => all.map((image) => image.naturalWidth > 0 && image.currentSrc.split("/").at(-1)));
-        assert.deepEqual(shown, [`approval${end}`, `receipt${end}`], address);
+        assert.deepEqual(
+          shown,
+          names.map((name) => name + end),
+          address,
+        );
       }
     }
   });

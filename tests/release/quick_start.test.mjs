@@ -176,6 +176,15 @@ describe("the quick start", () => {
     await user.run(1, "verify", file);
   });
 
+  test("somebody else who gets the link of a conversation is offered no group with its members", async () => {
+    await using device = await app.newDevice();
+    const cem = await app.signIn(device, "cem@example.org");
+    await press(cem, "Write to the assistant");
+    await cem.getByRole("textbox", { name: "Message" }).waitFor();
+    await cem.evaluate((hash) => (location.hash = hash), new URL(ann.url()).hash);
+    await cem.getByText("Choose a conversation").waitFor();
+  });
+
   test("a second device says why the first one's chat is not there, and retires the first", async () => {
     const why = "Its conversations are not here";
     assert.equal(await dana.getByText(why).count(), 0);

@@ -2,7 +2,7 @@
  * To be notified while no tab is open, a page must get a permission, register a service worker and enable push, and repeat the last two
  * at each visit. This hook takes those steps.
  */
-import { useEffect, useState } from "react";
+import { useEffect, useRef, useState } from "react";
 import type { Endpoint, PushOptions } from "../../endpoint/index.js";
 import { ConclaveError } from "../../rules/errors.js";
 import { optionCheck } from "../../rules/util/options.js";
@@ -81,6 +81,7 @@ export function useNotifications(serviceWorker: string | URL, options: Notificat
   const endpoint = useEndpoint();
   const connection = useConnection();
   const [last, setLast] = useState<Attempt | undefined>(undefined);
+  const renewal = useRef<Promise<void> | undefined>(undefined);
   const attempt = last?.endpoint === endpoint ? last : undefined;
   const available = endpoint !== undefined && "PushManager" in globalThis ? endpoint : undefined;
 
@@ -93,7 +94,7 @@ export function useNotifications(serviceWorker: string | URL, options: Notificat
   // Since the last visit, a new build may have renamed the script, or the person may have withdrawn the permission.
   useEffect(() => {
     if (!available?.state.push) return undefined;
-    subscribe(available).catch((error: Error) => {
+    renewal.current = subscribe(available).catch((error: Error) => {
       // The earlier subscription goes on, and the next visit renews it.
       if (error instanceof ConclaveError && error.retryable)
         available.log.onFailure("renewing the notifications")(error);
@@ -113,6 +114,8 @@ export function useNotifications(serviceWorker: string | URL, options: Notificat
       await subscribe(available);
     },
     async disable() {
+      // A renewal that ends later would turn them on again.
+      await renewal.current;
       await endpoint?.disablePush();
       setLast(endpoint && { endpoint, status: "off" });
     },
