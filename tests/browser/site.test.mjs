@@ -53,10 +53,10 @@ describe("the site", () => {
     });
   }
 
-  test("the home page and the approvals' quick start cut off no sample, and show two pictures alike and nearly at their own size", async () => {
+  test("the home page and the quick start cut off no sample, and show two pictures alike and nearly at their own size", async () => {
     const views = [
       ...[PHONE, { width: 900, height: 900 }, DESK].map((viewport) => ["/", viewport]),
-      ...[PHONE, DESK].map((viewport) => ["/docs/approvals/quick-start/", viewport]),
+      ...[PHONE, DESK].map((viewport) => ["/docs/quick-start/", viewport]),
     ];
     for (const [address, viewport] of views) {
       const page = await visit(address, { viewport });
