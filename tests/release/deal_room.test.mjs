@@ -113,6 +113,7 @@ describe("a dispute in the deal room", () => {
     const record = await recordOf("I cancel");
     assert.match(record, /Nothing shows yet that the browser of ben@example.org got it/);
     assert.doesNotMatch(record, /Not certified|dates it earlier/);
+    assert.match(await recordOf("Any news?"), /ben@example.org has been silent/);
     await eventually("Ben's next mail", () => mailsTo(BEN) > mails);
   });
 
@@ -136,12 +137,13 @@ describe("a dispute in the deal room", () => {
       "It is Friday. I cancel.",
       "Here is the logo.",
     ]);
+    assert.match(await recordOf("Any news?"), /ben@example.org was silent here from this post until/);
   });
 
   test("a block hides nothing: the record shows that the blocker's browser got the post", async () => {
     await say(ann, "I have blocked you, and got nothing.");
     await recordOf("I have blocked you");
-    assert.match(await recordOf("Here is the logo"), /The browser of ann@example.org has it/);
+    assert.match(await recordOf("Here is the logo"), /The browser of ann@example.org had it by/);
   });
 
   test("after a cleared browser the deal goes on, both pages show the old conversation as ended, and support has both", async () => {
@@ -162,7 +164,7 @@ describe("a dispute in the deal room", () => {
     await recordOf("You did.");
     const [first, second] = await support.getByRole("region").allInnerTexts();
     assert.match(first, /1 of 2, ended.*Here is the logo/s);
-    assert.match(second, /ann@example.org is in a new or cleared browser.*I never got a logo/s);
+    assert.match(second, /ann@example.org used another browser.*I never got a logo/s);
 
     const file = await (await call(ANN, "GET", "/exports/1")).blob();
     const { verdict, result } = await checkExport(file);
@@ -171,9 +173,9 @@ describe("a dispute in the deal room", () => {
 
   test("a person who returns to an earlier browser resumes its conversation", async () => {
     await annsFirst.goto(link);
-    await press(annsFirst, "Continue here");
+    await press(annsFirst, "Write here again");
     await say(annsFirst, "I have found it.");
-    assert.doesNotMatch(await recordOf("I have found it"), /had ended/);
+    await eventually("the return", async () => /returned to this conversation/.test(await recordOf("I have found it")));
     await support.getByRole("heading", { name: "Conversation 2 of 2, ended" }).waitFor();
   });
 
@@ -184,12 +186,13 @@ describe("a dispute in the deal room", () => {
       call("eve@example.org", "GET", "/exports/1"),
       call(ANN, "GET", "/record"),
       call(ANN, "POST", "/close"),
+      call(ANN, "POST", "/quotas/1"),
       call(ANN, "DELETE", ""),
       call(SUPPORT, "DELETE", "", { origin: "https://elsewhere.example" }),
     ]);
     assert.deepEqual(
       refused.map(({ status }) => status),
-      [401, 404, 404, 403, 403, 403, 403],
+      [401, 404, 404, 403, 403, 403, 403, 403],
     );
     assert.deepEqual(
       app.logs().filter((line) => line.includes("agent failed")),
@@ -204,6 +207,7 @@ describe("a dispute in the deal room", () => {
     assert.equal(await support.getByRole("listitem").count(), 9);
     await ben.reload();
     await ben.getByText("Support has closed this deal").waitFor();
+    assert.equal((await call(BEN, "GET", "/exports/1")).status, 403);
     await press(support, "Delete the deal");
     await support.getByText("There is no such deal").waitFor();
     assert.equal((await call(ANN, "GET", "/exports/1")).status, 404);

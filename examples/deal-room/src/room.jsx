@@ -8,6 +8,9 @@ const WORDS = {
   party: (party) => (party.startsWith("agent:deal-") ? `Witness ${party.at(-1).toUpperCase()}` : party.replace(/^\w+:/, "")),
 };
 
+/** The witness may certify a post a moment after this browser. */
+const WITNESS_LAG_MS = 2_000;
+
 /** Asks for the deal again after each post, because a post can begin a new conversation. A visit also spares this person a mail. */
 function useDeal(id) {
   const [state, setState] = useState({});
@@ -21,15 +24,19 @@ function useDeal(id) {
   useEffect(() => {
     const loadIfShown = () => void (document.hidden || load());
     loadIfShown();
+    const timer = setTimeout(loadIfShown, WITNESS_LAG_MS);
     document.addEventListener("visibilitychange", loadIfShown);
-    return () => document.removeEventListener("visibilitychange", loadIfShown);
+    return () => {
+      clearTimeout(timer);
+      document.removeEventListener("visibilitychange", loadIfShown);
+    };
   }, [id, news]);
-  return { ...state, load };
+  return state;
 }
 
 export function Room({ id, user }) {
-  const { deal, error: dealError, load } = useDeal(id);
-  // A new group, of which the witnesses learn by its first post. It `follows` the conversation that was current when it was chosen.
+  const { deal, error: dealError } = useDeal(id);
+  // The group that this person has chosen in place of the one that it `follows`. Its next certified post makes it the current one.
   const [draft, setDraft] = useState();
   const endpoint = useEndpoint();
   const error = useConnection().error ?? dealError;
@@ -39,17 +46,20 @@ export function Room({ id, user }) {
   const other = deal.users.find((one) => one !== user);
   const isOpen = deal.closedAt === undefined;
   const isHere = ({ devices }) => devices.includes(endpoint.address);
-  const current = isOpen ? deal.conversations.find(({ address }) => address === deal.current) : undefined;
-  const drafted = draft?.follows === deal.current ? draft : undefined;
-  const shown = current && isHere(current) ? current : drafted;
-  const ended = deal.conversations.filter((one) => one !== current).reverse();
+  const current = deal.conversations.find(({ address }) => address === deal.current);
+  const isElsewhere = isOpen && !(current && isHere(current));
+  // Conversations whose first post still lacks a signature.
+  const waiting = deal.conversations.filter((one) => one !== current && !one.hasCertified && isHere(one));
+  const chosen = draft?.follows === deal.current ? draft : undefined;
+  const next = chosen ?? waiting.findLast(({ begunBy }) => begunBy === user);
+  const shown = isElsewhere ? next : isOpen && current;
+  const ended = deal.conversations.filter((one) => one.address !== shown?.address && (one === current ? !isOpen : one.hasCertified));
+  const choose = (address) => setDraft({ address, follows: deal.current });
 
   /** Chooses the group of this browser, the other person's latest one, and the witnesses. */
   async function moveHere() {
     const address = await addressWith(endpoint, [`user:${other}`, ...deal.witnesses]);
-    if (!deal.conversations.some((one) => one.address === address)) return setDraft({ address, follows: deal.current });
-    await api("POST", `deals/${id}/resume`, { address });
-    await load();
+    choose(address);
   }
 
   return (
@@ -58,10 +68,13 @@ export function Room({ id, user }) {
       <p>Your deal with {other}. Two witnesses keep every message, and support can read them.</p>
       {alert}
       {!isOpen && <p className="card">Support has closed this deal.</p>}
-      {isOpen && shown && <Chat key={shown.address} address={shown.address} words={WORDS} />}
+      {isOpen && waiting.some(({ begunBy }) => begunBy === other) && (
+        <p className="card">{other} has asked for a new conversation. It begins only when both browsers have signed its first message.</p>
+      )}
+      {shown && <Chat key={shown.address} address={shown.address} words={WORDS} />}
       {shown?.devices && <Contact key={`contact ${shown.address}`} {...shown} other={other} />}
-      {isOpen && !shown && <MoveHere isFirst={!current} other={other} moveHere={moveHere} />}
-      {ended.map((one) => (
+      {isElsewhere && !shown && <MoveHere isFirst={!current} other={other} moveHere={moveHere} />}
+      {ended.toReversed().map((one) => (
         <section key={one.address} aria-label="An ended conversation">
           <h2>The conversation from {timeText(one.begunAt)}</h2>
           {isHere(one) ? (
@@ -69,16 +82,18 @@ export function Room({ id, user }) {
           ) : (
             <div className="card">
               <p>This conversation has ended. It was in another browser.</p>
-              <a href={`/api/deals/${id}/exports/${deal.conversations.indexOf(one) + 1}`}>Save the witness's copy</a>
+              {isOpen && <a href={`/api/deals/${id}/exports/${deal.conversations.indexOf(one) + 1}`}>Save the witness's copy</a>}
             </div>
           )}
+          {/* A post here needs no signature of the other person, who could refuse a new conversation. */}
+          {isElsewhere && isHere(one) && <p className="actions"><button onClick={() => choose(one.address)}>Write here again</button></p>}
         </section>
       ))}
     </>
   );
 }
 
-/** The first conversation needs no question. A later one ends the one before it. */
+/** The first conversation needs no question. A later one will end the one before it. */
 function MoveHere({ isFirst, other, moveHere }) {
   const [error, setError] = useState();
   const move = () => void moveHere().catch(setError);

@@ -2,9 +2,7 @@
 import { contentText, readContent } from "@conclave/client";
 import { useEffect, useState } from "react";
 import { api, timeText } from "./api.js";
-
-/** Honest clocks differ by less. */
-const CLOCK_GAP_MS_MAX = 300_000;
+import { GAP_MS_MAX, withFindings } from "./findings.js";
 
 export function Support({ id }) {
   const [{ deal, error }, setState] = useState({});
@@ -14,6 +12,7 @@ export function Support({ id }) {
   if (!deal) return error ? <p role="alert">{error.message}</p> : <p>Loading…</p>;
 
   const close = () => confirm("Close the deal for both?") && api("POST", `deals/${id}/close`).then(load, fail);
+  const grant = (number) => api("POST", `deals/${id}/quotas/${number}`).then(load, fail);
   const erase = () => confirm("Delete the record for ever?") && api("DELETE", `deals/${id}`).then(load, fail);
   return (
     <>
@@ -23,7 +22,7 @@ export function Support({ id }) {
         {deal.closedAt && ` It was closed on ${timeText(deal.closedAt)}.`}
       </p>
       {deal.conversations.length === 0 && <p className="card">Nobody has written yet.</p>}
-      {deal.conversations.map((one, index) => <Conversation key={one.address} deal={deal} index={index} />)}
+      {deal.conversations.map((one, index) => <Conversation key={one.address} deal={deal} index={index} grant={grant} />)}
       <p className="actions">
         {!deal.closedAt && <button onClick={close}>Close the deal</button>}
         <button onClick={erase}>Delete the deal</button>
@@ -32,51 +31,73 @@ export function Support({ id }) {
   );
 }
 
-function Conversation({ deal, index }) {
-  const { address, devices, begunBy, begunAt, posts } = deal.conversations[index];
+function Conversation({ deal, index, grant }) {
+  const { address, devices, begunBy, begunAt, hasCertified, stops, posts } = deal.conversations[index];
   const before = deal.conversations[index - 1];
   const moved = deal.users.filter((_, side) => before && before.devices[side] !== devices[side]);
   const hasEnded = address !== deal.current || deal.closedAt !== undefined;
-  // A signature covers all earlier posts too, so each device has the history up to the last post that it has signed.
-  const people = deal.users.map((user, side) => ({
-    user,
-    device: devices[side],
-    hasUpTo: posts.findLastIndex(({ signers }) => signers?.includes(devices[side])),
-  }));
+  const userOf = (device) => deal.users[devices.indexOf(device)];
   return (
     <section aria-label={`Conversation ${index + 1}`}>
-      <h2>Conversation {index + 1} of {deal.conversations.length}{hasEnded && ", ended"}</h2>
+      <h2>Conversation {index + 1} of {deal.conversations.length}{hasCertified ? hasEnded && ", ended" : ", nothing certified"}</h2>
       <p>
-        {begunBy} began it on {timeText(begunAt)}.{" "}
-        {moved.map((user) => <mark key={user}>{user} is in a new or cleared browser, which lacks conversation {index}.</mark>)}
+        {begunBy} began it on {timeText(begunAt)}.
+        {/* The person who begins a conversation also chooses the other's browser, and may choose one that is long gone. */}
+        {moved.map((user) => (
+          <mark key={user}>
+            {user === begunBy
+              ? `${user} used another browser than in conversation ${index}, or a cleared one.`
+              : `${begunBy} chose another browser of ${user} than in conversation ${index}.`}
+          </mark>
+        ))}
       </p>
       <ol>
-        {posts.map((post, position) => <Post key={position} post={post} position={position} people={people} />)}
+        {withFindings(posts, devices, hasEnded ? 0 : Date.now()).map((post) => (
+          <Post key={post.hash} post={post} userOf={userOf} closedAt={deal.closedAt} />
+        ))}
       </ol>
-      {posts[0]?.signers && <a href={`/api/deals/${deal.id}/exports/${index + 1}`}>Save the signed file</a>}
+      {stops.map(({ device, at, endedAt }) => (
+        <mark key={at}>
+          {userOf(device)} used up a quota on {timeText(at)}. The witness then read nobody's posts
+          {endedAt && ` until ${timeText(endedAt)}`}.
+        </mark>
+      ))}
+      <p className="actions">
+        {hasCertified && <a href={`/api/deals/${deal.id}/exports/${index + 1}`}>Save the signed file</a>}
+        {stops.length > 0 && !deal.closedAt && <button onClick={() => grant(index + 1)}>Grant another quota</button>}
+      </p>
     </section>
   );
 }
 
-function Post({ post: { author, content, receivedAt, signers, isLate }, position, people }) {
-  const writer = people.find(({ device }) => device === author)?.user ?? author;
-  const reader = people.find(({ device }) => device !== author);
+function Post({ post, userOf, closedAt }) {
+  const { content, receivedAt, certifiedAt, readerHadItAt, silence } = post;
+  const reader = userOf(post.reader);
   const claimedAt = readContent(content).context?.at;
   return (
     <li className="card">
       <header>
-        <b>{writer}</b> <span>{receivedAt ? `Received ${timeText(receivedAt)}` : "Just received"}</span>
+        <b>{userOf(post.author)}</b> <span>Received {timeText(receivedAt)}</span>
       </header>
       <p className="text">{contentText(content)}</p>
-      {!signers && <mark>Not certified: it has only its author's word.</mark>}
-      {receivedAt - claimedAt > CLOCK_GAP_MS_MAX && (
+      {!certifiedAt && <mark>Not certified: it has only its author's word.</mark>}
+      {receivedAt - claimedAt > GAP_MS_MAX && (
         <mark>Its author dates it earlier: {timeText(claimedAt)}. That date is false, or the author was offline.</mark>
       )}
-      {isLate && <mark>It came after this conversation had ended.</mark>}
-      {position <= reader.hasUpTo ? (
-        <small>The browser of {reader.user} has it by now, as a signature shows.</small>
+      {post.isCertifiedLate && <mark>It was certified only on {timeText(certifiedAt)}. Until then it was not final.</mark>}
+      {post.isReturn && <mark>With this post, its author returned to this conversation from another one.</mark>}
+      {(certifiedAt ?? receivedAt) > closedAt && <mark>It came after the deal was closed.</mark>}
+      {silence && (
+        <mark>
+          {silence.until
+            ? `${reader} was silent here from this post until ${timeText(silence.until)}.`
+            : `${reader} has been silent here since this post.`}
+        </mark>
+      )}
+      {post.readerHasIt ? (
+        <small>The browser of {reader} {readerHadItAt ? `had it by ${timeText(readerHadItAt)}` : "has it by now"}, as a signature shows.</small>
       ) : (
-        <small className="open">Nothing shows yet that the browser of {reader.user} got it.</small>
+        <small className="open">Nothing shows yet that the browser of {reader} got it.</small>
       )}
     </li>
   );

@@ -1,4 +1,4 @@
-// The routes of the deal room. Its two people can read a deal, and only support can close or delete it.
+// The routes of the deal room. Its two people can read a deal, and only support can change it.
 import { routeConclave } from "conclave/worker";
 import { isSupport, parseUser, sendMail, userOf } from "./stand_ins.js";
 import { witnessNames } from "./witness.js";
@@ -18,7 +18,15 @@ async function openDeal(env, user, { title, partner }) {
   if (other === undefined || other === user || [user, other].some(isSupport)) return status(400);
   if (typeof title !== "string" || title === "" || title.length > 100) return status(400);
   const id = crypto.getRandomValues(new Uint8Array(12)).toHex();
-  await Promise.all(witnessesOf(env, id).map((witness) => witness.begin({ id, title, users: [user, other] })));
+  // A real app first stores the id with both users in its own database. Nothing else lists the deals.
+  const witnesses = witnessesOf(env, id);
+  try {
+    for (const witness of witnesses) await witness.begin({ id, title, users: [user, other] });
+  } catch (error) {
+    // A witness that has started would wake each day for ever.
+    await Promise.all(witnesses.map((witness) => witness.erase()));
+    throw error;
+  }
   await sendMail(other, `${user} has opened a deal with you.`, id);
   return Response.json({ id });
 }
@@ -32,20 +40,22 @@ async function routeDeal(request, user, witnesses, path) {
   const [first] = witnesses;
   const deal = await first.deal();
   if (deal === undefined || !(deal.users.includes(user) || isSupport(user))) return status(404);
-  const exported = deal.conversations.find((_, index) => route === `GET /exports/${index + 1}`);
-  if (exported) {
-    const headers = { "content-disposition": `attachment; filename="deal-${deal.id}-${path.split("/").at(-1)}.jsonl"` };
-    return new Response(await first.transcript(exported.address), { headers });
+  const isOpen = deal.closedAt === undefined;
+  const conversationAt = (start) => deal.conversations.find((_, index) => route === `${start}/${index + 1}`);
+  const exported = conversationAt("GET /exports");
+  // An export wakes the witness, so only support gets one of a closed deal.
+  if (exported && (isOpen || isSupport(user))) {
+    const name = `deal-${deal.id}-${path.split("/").at(-1)}.jsonl`;
+    return first.transcript(exported.address, { "content-disposition": `attachment; filename="${name}"` });
   }
   if (isSupport(user)) {
-    if (route === "GET /record") return Response.json(await first.record());
+    const full = conversationAt("POST /quotas");
+    if (full && isOpen) return onBoth((witness) => witness.grantQuota(full.address));
+    if (route === "GET /record") return first.record();
     if (route === "POST /close") return onBoth((witness) => witness.close());
   } else if (route === "POST /visit") {
     await first.visit(user);
     return Response.json(deal);
-  } else if (route === "POST /resume") {
-    const { address } = await bodyOf(request);
-    return onBoth((witness) => witness.resume(address));
   }
   return status(403);
 }

@@ -1,78 +1,74 @@
 // A witness is a member that is always there. Each deal has two, so a post has its three signatures while one person is away.
 // Both keep the same record. The app reads the first one's, and only that one sends mails.
 import { AgentObject } from "@conclave/client/cloudflare";
+import { DealRecord } from "./record.js";
 import { sendMail } from "./stand_ins.js";
-
-/** One person must not fill a witness with conversations, or use up the other's share of them. */
-const CONVERSATIONS_PER_USER_MAX = 20;
 
 /** An open page reports a visit within this time after a post, and its user then needs no mail. */
 const MAIL_DELAY_MS = 5_000;
 
 export const witnessNames = (id) => [`deal-${id}-a`, `deal-${id}-b`];
 
-/**
- * Its storage has:
- *
- * - `deal`: the id, the title, the two users, the conversations, and the address of the `current` one;
- * - `post/HASH`: a post, with the time at which this witness first got it;
- * - `visit/USER`: when her page last asked for the deal, and whether she has got a mail since.
- */
+/** Beside the record, its storage has the time of each user's latest visit and mail: `visit/USER` and `mail/USER`. */
 export class Witness extends AgentObject {
   #kv = this.ctx.storage.kv;
+  #record = new DealRecord(this.#kv);
+  /** The latest attempt to send a mail. */
+  #mailing;
 
   async begin({ id, title, users }) {
     const witnesses = witnessNames(id).map((name) => `agent:${name}`);
-    const sendsMail = `agent:${this.ctx.id.name}` === witnesses[0];
-    this.#kv.put("deal", { id, title, users, witnesses, sendsMail, conversations: [] });
+    this.#record.begin({ id, title, users, witnesses, sendsMail: `agent:${this.ctx.id.name}` === witnesses[0] });
     await this.start();
   }
 
   /** Does not wake the agent. */
   deal() {
-    return this.#kv.get("deal");
+    return this.#record.deal;
   }
 
   visit(user) {
-    this.#kv.put(`visit/${user}`, { at: Date.now(), hasMail: false });
+    if (this.deal()) this.#kv.put(`visit/${user}`, Date.now());
   }
 
-  /** The same devices always have the same conversation. So a person who returns to an earlier browser resumes that one. */
-  resume(address) {
-    const deal = this.deal();
-    if (deal.conversations.some((one) => one.address === address)) this.#kv.put("deal", { ...deal, current: address });
+  /** Gives another quota to each person who has used one up. */
+  grantQuota(address) {
+    return this.use((endpoint) => endpoint.accept(address));
   }
 
   async close() {
-    this.#kv.put("deal", { closedAt: Date.now(), ...this.deal() });
+    this.#record.close(Date.now());
     await this.rest();
   }
 
   async erase() {
-    // From here on, no route opens the agent again.
-    this.#kv.delete("deal");
+    this.#record.delete();
     await this.rest();
     await this.ctx.storage.deleteAll();
   }
 
-  /** Returns every conversation, with its certified posts in their order, and then the posts that are not certified. */
-  async record() {
-    const deal = this.deal();
-    const conversations = await this.use((endpoint) =>
-      Promise.all(
-        deal.conversations.map(async (one) => ({ ...one, posts: await this.#postsIn(endpoint, one.address) })),
-      ),
-    );
-    return { ...deal, conversations };
+  /** Answers with the deal and all its posts. A `Response` is streamed, so it may be larger than any other result of a call. */
+  record() {
+    return this.use(async (endpoint) => {
+      const deal = this.deal();
+      for (const one of deal.conversations) {
+        one.posts = this.#record.postsOf(one.address, await Array.fromAsync(endpoint.history(one.address)), Date.now());
+      }
+      return Response.json(deal);
+    });
   }
 
-  /** Returns the signed file of one conversation, which anybody can check. */
-  transcript(address) {
-    return this.use(async (endpoint) => (await endpoint.export(address, { confirm: true, within: 3_000 })).text());
+  /** Answers with the signed file of one conversation, which anybody can check. */
+  transcript(address, headers) {
+    return this.use(
+      async (endpoint) => new Response(await endpoint.export(address, { confirm: true, within: 3_000 }), { headers }),
+    );
   }
 
   /** Runs whenever the agent wakes. */
   options(name) {
+    // A call that races with `erase` must not make a new agent.
+    if (!this.deal()) throw new Error("the deal is deleted");
     // Expected: the agent fails to open, which `onError` reports.
     this.use((endpoint) => void this.#watch(endpoint)).catch(() => undefined);
     return { name, accept: (invitation) => this.#admit(invitation) };
@@ -80,67 +76,45 @@ export class Witness extends AgentObject {
 
   /** Gets each certified post, and gets it again if the mail fails. */
   async onMessage(message) {
-    await this.#take(message);
+    await this.#take(message, true);
   }
 
   /** A first post is certified only when all four have signed it. The events show it at once. They end when the agent sleeps. */
   async #watch(endpoint) {
     for await (const event of endpoint.events()) {
-      if (event.kind === "post") this.#take(event).catch((error) => this.onError(error));
+      if (event.kind === "post") this.#take(event, event.stage === "certified").catch((error) => this.onError(error));
+      if (event.kind === "quota" && this.deal()) this.#record.onQuota(event, Date.now());
     }
   }
 
-  /** Admits only a group of the two witnesses and one device of each user. It becomes the current conversation. */
   async #admit({ address, from, members, devicesOf }) {
     const users = this.deal()?.users ?? [];
     const devices = await Promise.all(users.map(async (user) => (await devicesOf(`user:${user}`))[0]));
-    const deal = this.deal();
-    if (deal === undefined || deal.closedAt !== undefined) return false;
-    if (members.length !== 4 || ![...devices, ...deal.witnesses].every((one) => members.includes(one))) return false;
-    if (deal.conversations.some((one) => one.address === address)) return true;
-    const begunBy = users[devices.indexOf(from)];
-    if (deal.conversations.filter((one) => one.begunBy === begunBy).length >= CONVERSATIONS_PER_USER_MAX) return false;
-    const conversations = [...deal.conversations, { address, devices, begunBy, begunAt: Date.now() }];
-    this.#kv.put("deal", { ...deal, conversations, current: address });
-    return true;
+    return this.#record.admit({ address, from, members, devices }, Date.now());
   }
 
-  /** Notes when a post came, and tells the other person of it. A post comes several times, and the first time counts. */
-  async #take({ address, hash, author, content }) {
+  /** Notes a post, and tells the other person of it. */
+  async #take(post, isCertified) {
     const deal = this.deal();
     if (deal === undefined) return;
-    const key = `post/${hash}`;
-    const isLate = address !== deal.current || deal.closedAt !== undefined;
-    if (!this.#kv.get(key)) this.#kv.put(key, { address, hash, author, content, receivedAt: Date.now(), isLate });
+    const receivedAt = this.#record.onPost(post, isCertified, Date.now());
     if (!deal.sendsMail) return;
-    const { receivedAt } = this.#kv.get(key);
     await scheduler.wait(Math.max(receivedAt + MAIL_DELAY_MS - Date.now(), 0));
-    const { devices } = deal.conversations.find((one) => one.address === address);
-    await this.#mailIfAway(deal.users[devices[0] === author ? 1 : 0], receivedAt);
+    const { devices } = deal.conversations.find((one) => one.address === post.address);
+    const mail = () => this.#mailIfAway(deal.users[devices[0] === post.author ? 1 : 0], receivedAt);
+    // One attempt at a time, so that each knows whether the one before has failed.
+    this.#mailing = Promise.allSettled([this.#mailing]).then(mail);
+    await this.#mailing;
   }
 
   /** A person gets one mail until her next visit, however much the other one writes. The mail has no text of a post. */
   async #mailIfAway(user, receivedAt) {
     const deal = this.deal();
-    const key = `visit/${user}`;
-    const visit = this.#kv.get(key) ?? { at: 0, hasMail: false };
-    if (deal === undefined || deal.closedAt !== undefined || visit.hasMail || visit.at >= receivedAt) return;
-    this.#kv.put(key, { ...visit, hasMail: true });
-    await sendMail(user, "Your deal has a new message.", deal.id).catch((error) => {
-      this.#kv.put(key, visit);
-      throw error;
-    });
-  }
-
-  async #postsIn(endpoint, address) {
-    const history = await Array.fromAsync(endpoint.history(address));
-    const noted = [...this.#kv.list({ prefix: "post/" })].map(([, post]) => post);
-    const byHash = new Map(noted.filter((post) => post.address === address).map((post) => [post.hash, post]));
-    const certified = history.map(({ hash, author, content, actionSigners, durabilitySigners }) => {
-      const signers = [...actionSigners, ...durabilitySigners].map(({ agent }) => agent);
-      return { ...byHash.get(hash), hash, author, content, signers };
-    });
-    for (const { hash } of history) byHash.delete(hash);
-    return [...certified, ...[...byHash.values()].sort((one, other) => one.receivedAt - other.receivedAt)];
+    const visitedAt = this.#kv.get(`visit/${user}`) ?? 0;
+    const hasMail = this.#kv.get(`mail/${user}`) > visitedAt;
+    if (deal === undefined || deal.closedAt !== undefined || hasMail || visitedAt >= receivedAt) return;
+    const now = Date.now();
+    await sendMail(user, "Your deal has a new message.", deal.id);
+    if (this.deal()) this.#kv.put(`mail/${user}`, now);
   }
 }
