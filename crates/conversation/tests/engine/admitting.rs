@@ -1,9 +1,10 @@
 //! Tests an owner who chooses each conversation, as an app's function `accept` does. Member 0 is that owner.
 
-use conclave_conversation::engine::limits::INVITATIONS_PER_CONTACT_MAX;
+use conclave_conversation::engine::limits::{INVITATIONS_PER_BEGINNER_MAX, INVITATIONS_PER_CONTACT_MAX};
 use conclave_conversation::engine::{Accept, Choice, Standing};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::Table;
+use conclave_conversation::test_support::Agent;
 
 use super::lazy::lazy;
 use super::strangers::invite;
@@ -78,6 +79,72 @@ fn a_direct_conversation_that_the_owner_has_chosen_or_begun_does_not_wait() {
     world.choose(0, Choice::Know(world.members[1].agent.card.clone()));
     assert!(world.post(1, &world.membership(&[0, 1]), "named"));
     assert!(world.post(0, &world.membership(&[0, 2]), "begun"));
+}
+
+#[test]
+fn a_direct_post_costs_a_member_neither_its_standing_nor_a_new_quota() {
+    for is_known_first in [true, false] {
+        let mut world = choosing(World::new(3));
+        world.set_policy(0, |policy| policy.contact_bytes = 13_000);
+        let group = admitted_group(&mut world);
+        if is_known_first {
+            assert!(world.post(0, &group, "this makes both known"));
+        }
+        let direct = world.membership(&[0, 1]);
+        assert!(!world.post(1, &direct, "between us"));
+        (0..20).find(|_| !world.post(1, &group, "more")).expect("a limit");
+        world.choose(0, Choice::Accept(group.clone()));
+        world.settle();
+        world.restart(0);
+        assert_eq!(world.engine(0).standing(&world.members[1].id()), Standing::Known);
+        assert!(world.post(1, &group, "with a new quota"));
+        assert!(waits(&world, &direct));
+    }
+}
+
+#[test]
+fn an_agent_whose_direct_post_waits_can_still_invite_to_a_group() {
+    let mut world = choosing(World::new(4));
+    let group = admitted_group(&mut world);
+    assert!(world.post(0, &group, "hello"));
+    assert!(!world.post(1, &world.membership(&[0, 1]), "between us"));
+    let next = world.membership(&[0, 1, 3]);
+    assert!(!world.post(1, &next, "me again"));
+    assert!(waits(&world, &next));
+}
+
+#[test]
+fn lifting_a_block_admits_no_direct_conversation() {
+    let mut world = choosing(World::new(2));
+    let (card, direct) = (world.members[1].agent.card.clone(), world.everyone());
+    let block_and_lift = |world: &mut World| {
+        world.choose(0, Choice::Block(card.clone()));
+        world.choose(0, Choice::Unblock(card.clone()));
+        world.settle();
+    };
+    block_and_lift(&mut world);
+    assert!(!world.post(1, &direct, "me again"));
+    assert!(waits(&world, &direct));
+    admit(&mut world, &direct);
+    block_and_lift(&mut world);
+    assert!(world.post(1, &direct, "this one has begun"));
+}
+
+#[test]
+fn a_known_agents_waiting_invitations_are_not_among_the_strangers() {
+    for world in [World::new(1), lazy(World::new(1))] {
+        let mut world = choosing(world);
+        world.choose(0, Choice::Know(Agent::new(50).card));
+        for other in 0..=INVITATIONS_PER_BEGINNER_MAX {
+            invite(&mut world, &[50, 100 + other]);
+        }
+        let store = world.members[0].store.snapshot();
+        // One more entry is the contact's own.
+        assert_eq!(
+            store.keys(Table::WatchedConversations).count(),
+            INVITATIONS_PER_BEGINNER_MAX + 2
+        );
+    }
 }
 
 mod thorough {

@@ -93,6 +93,8 @@ fn agents_that_know_each_other_need_no_invitation_topic() {
         [0, 1],
         "only the proposal and its notice"
     );
+    // While a first direct post waits, a group's invitation takes both ways.
+    world.settle();
     let before = world.router.log.len();
     assert!(world.post(3, &world.membership(&[0, 1, 3]), "group"));
     assert!(

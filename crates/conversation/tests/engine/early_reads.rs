@@ -153,7 +153,7 @@ fn a_flood_of_strangers_conversations_costs_a_bounded_time_and_hides_no_older_on
     assert!(world.post(2, &world.membership(&[0, 2]), "from my phone"));
     let mut rows = world.members[0].store.snapshot();
     let entries: Vec<WatchedConversationRow> = rows.rows().unwrap();
-    let undecided = entries.iter().find(|row| !row.consent.is_decided()).unwrap();
+    let undecided = entries.iter().find(|row| !row.is_decided()).unwrap();
     // These entries have no members, so verifying one fails.
     for number in 0..=u8::MAX {
         let row = WatchedConversationRow {

@@ -311,12 +311,18 @@ impl Contacts {
     }
 
     /// The pools of unsigned invitations that must have room for one more of `beginner`: its own, or that of all strangers,
-    /// which is `None`. An invitation that waits for a choice is among the strangers', and then moves to its beginner's pool.
+    /// which is `None`. A stranger's invitation moves to that stranger's own pool when the owner admits it.
     pub(crate) fn pools_of(&self, beginner: Party) -> Vec<Option<Party>> {
-        if self.policy.accept == Accept::OnlyChosen {
-            return vec![None, Some(beginner)];
+        match (self.standing_of(beginner), self.policy.accept) {
+            (Standing::Known, _) => vec![Some(beginner)],
+            (_, Accept::OnlyChosen) => vec![None, Some(beginner)],
+            _ => vec![None],
         }
-        vec![(self.standing_of(beginner) == Standing::Known).then_some(beginner)]
+    }
+
+    /// Whether a known agent's invitation waits for the owner's choice. It is in that agent's own pool even then.
+    pub(crate) fn is_known_waiting(&self, watched: &Watched) -> bool {
+        watched.is_strangers() && self.standing(&watched.row().beginner_agent_id) == Standing::Known
     }
 
     /// Returns the one of a pool's invitations that must make room for one more of `beginner`. Only its own can make
@@ -331,7 +337,7 @@ impl Contacts {
         let is_stranger = pool.is_none();
         for rival in loaded
             .into_iter()
-            .filter(|rival| rival.is_strangers() == is_stranger)
+            .filter(|rival| (rival.is_strangers() && !self.is_known_waiting(rival)) == is_stranger)
         {
             rivals.push(IndexRow {
                 conversation_id: rival.id(),

@@ -234,6 +234,7 @@ impl UsageTracker {
         let is_known = |agent| self.usage(agent).standing == Standing::Known;
         let awaits_choice = self.accept == Accept::OnlyChosen && !row.has_signed;
         row.consent != Consent::Invited
+            || watched.is_only_met(&self.local_id)
             || (!awaits_choice && is_known(&row.beginner_agent_id) && is_known(author))
     }
 
@@ -299,7 +300,7 @@ impl UsageTracker {
     /// The owner's choice about the other agent of a direct conversation, if there is one.
     fn choice(&self, watched: &Watched) -> Option<UsageRow> {
         let (row, peer) = (watched.row(), watched.peer(&self.local_id)?);
-        row.consent.is_decided().then(|| UsageRow {
+        row.is_decided().then(|| UsageRow {
             since_ms: Some(row.created_ms),
             contacts: 1,
             blocked: Vec::from_iter((row.consent == Consent::Blocked).then_some(row.conversation_id)),

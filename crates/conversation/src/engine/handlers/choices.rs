@@ -60,8 +60,7 @@ impl Engine {
         }
     }
 
-    /// Makes a member of an accepted conversation known. An owner who chooses each conversation has not chosen the direct one
-    /// with that member.
+    /// Makes a member of an accepted conversation known.
     fn meet(&mut self, card: &AgentCard, builder: &mut StepBuilder<'_>) {
         let is_missing = match self.contacts.standing_of(Party::of(card)) {
             Standing::Stranger => true,
@@ -69,15 +68,21 @@ impl Engine {
             Standing::Known => card.user().is_some(),
             Standing::Blocked => false,
         };
-        if !is_missing {
-            return;
+        if is_missing && let Some(direct) = self.shared.local().direct_with(card) {
+            self.make_known(&direct, builder);
         }
+    }
+
+    /// Makes the other agent of a direct conversation known. An owner who chooses each conversation has not chosen this one.
+    fn make_known(&mut self, direct: &Membership, builder: &mut StepBuilder<'_>) {
         if self.shared.local().policy.accept != Accept::OnlyChosen {
-            self.set_contact(card, Consent::Accepted, builder);
-        } else if let Some(direct) = self.shared.local().direct_with(card)
-            && self.topics.get(direct.conversation_id()).is_none()
+            return self.set_consent(direct, Consent::Accepted, builder);
+        }
+        if let Some(watched) = self.entry(direct, builder.now_ms)
+            && (!watched.row().is_decided() || watched.row().consent == Consent::Blocked)
         {
-            self.set_consent(&direct, Consent::Met, builder);
+            watched.meet();
+            self.save(direct.conversation_id(), builder);
         }
     }
 
@@ -112,7 +117,7 @@ impl Engine {
             else {
                 return;
             };
-            self.set_consent(&direct, Consent::Accepted, builder);
+            self.make_known(&direct, builder);
         }
     }
 
@@ -138,13 +143,19 @@ impl Engine {
     }
 
     fn set_consent(&mut self, membership: &Membership, consent: Consent, builder: &mut StepBuilder<'_>) {
-        if !self.may_have_entry(membership.conversation_id()) {
-            return;
-        }
-        let (local_id, key) = (self.shared.local_id(), &self.shared.local().key);
-        let watched = self.topics.watch(membership, local_id, key, builder.now_ms);
-        if watched.set_consent(consent) {
+        if let Some(watched) = self.entry(membership, builder.now_ms)
+            && watched.set_consent(consent)
+        {
             self.save(membership.conversation_id(), builder);
         }
+    }
+
+    /// Finds a conversation's entry, or adds one if it may have one.
+    fn entry(&mut self, membership: &Membership, now_ms: u64) -> Option<&mut Watched> {
+        if !self.may_have_entry(membership.conversation_id()) {
+            return None;
+        }
+        let (local_id, key) = (self.shared.local_id(), &self.shared.local().key);
+        Some(self.topics.watch(membership, local_id, key, now_ms))
     }
 }

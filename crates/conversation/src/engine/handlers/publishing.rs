@@ -1,6 +1,6 @@
 //! Starts the publishes of announcements and bundles, and handles their outcomes. Start at `begin_sending`.
 
-use conclave_crypto::{AgentId, RouterInstanceId};
+use conclave_crypto::{AgentCard, RouterInstanceId};
 
 use crate::binding::{HeadMessage, PushKey};
 use crate::engine::Engine;
@@ -10,6 +10,7 @@ use crate::engine::io::{
 use crate::engine::outbox::{Drained, NextPublish};
 use crate::engine::protocol::Conversation;
 use crate::engine::topics::{Announced, Envelopes, Watched};
+use crate::membership::Membership;
 use crate::values::ConversationId;
 
 impl Engine {
@@ -50,6 +51,17 @@ impl Engine {
         ids
     }
 
+    /// Whether an agent surely reads our direct topic, for the beginning of the conversation `id`. One that has posted to us
+    /// knows us. But its app may let our first direct post wait, and a group's invitation would then wait behind that post.
+    fn reads_direct_topic(&self, card: &AgentCard, id: &ConversationId) -> bool {
+        let is_in_the_way = |direct: Membership| {
+            let stored = self.conversations.get(direct.conversation_id());
+            direct.conversation_id() != id && stored.is_some_and(|conversation| !conversation.has_begun())
+        };
+        self.contacts.has_posted(&card.agent_id())
+            && !self.shared.local().direct_with(card).is_some_and(is_in_the_way)
+    }
+
     /// Makes the bundle that a conversation sends next. Returns `None` if it must wait, as for a missing secret.
     fn make_bundle(&mut self, id: &ConversationId, builder: &mut StepBuilder<'_>) -> Option<()> {
         let watched = self.topics.get(id)?;
@@ -57,8 +69,8 @@ impl Engine {
         let NextPublish::New(purpose) = self.shared.outbox().next(id, keys)? else {
             return Some(());
         };
-        let has_posted = |agent: &AgentId| self.contacts.has_posted(agent);
-        let envelopes = Envelopes::new(self.beginning(watched), self.shared.local(), &has_posted);
+        let reads_direct = |card: &AgentCard| self.reads_direct_topic(card, id);
+        let envelopes = Envelopes::new(self.beginning(watched), self.shared.local(), &reads_direct);
         let mut leading = envelopes.before_bundle(purpose, keys, builder.randomness);
         let (is_paced, router) = (self.is_paced(Feed::Conversation(*id)), self.shared.local().router);
         let outbox = self.shared.outbox();
@@ -107,8 +119,8 @@ impl Engine {
         let (Some(due), Some(watched)) = (due, self.topics.get(&id)) else {
             return;
         };
-        let has_posted = |agent: &AgentId| self.contacts.has_posted(agent);
-        let envelopes = Envelopes::new(self.beginning(watched), self.shared.local(), &has_posted);
+        let reads_direct = |card: &AgentCard| self.reads_direct_topic(card, &id);
+        let envelopes = Envelopes::new(self.beginning(watched), self.shared.local(), &reads_direct);
         let envelopes = envelopes.announcement(&due, builder.randomness);
         if envelopes.is_empty() {
             return self.on_announced(&id, builder);

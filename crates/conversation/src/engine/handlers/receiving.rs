@@ -360,7 +360,8 @@ impl Engine {
             return Err(Ignored::UnknownConversation);
         };
         // An agent that knows us begins our direct conversation without an invitation.
-        if shared.local().policy.accept == Accept::OnlyChosen && watched.on_first_proposal(sender) {
+        if shared.local().policy.accept == Accept::OnlyChosen && watched.is_only_met(&shared.local_id()) {
+            watched.on_first_proposal(sender);
             self.save(&id, builder);
             return Err(Ignored::NoRoom);
         }

@@ -205,7 +205,7 @@ impl Engine {
             return Err(SendError::Blocked { agent_id });
         }
         if let Some(watched) = watched.filter(|watched| watched.membership().hash() != membership.hash()) {
-            if watched.row().consent.is_decided() || self.conversations.contains_key(&id) {
+            if watched.row().is_decided() || self.conversations.contains_key(&id) {
                 return Err(SendError::MembershipDiffers);
             }
             self.drop_entry(id, builder);

@@ -64,7 +64,7 @@ impl Engine {
             membership.card(&watched.row().beginner_agent_id)?,
         );
         let peer = watched.peer(&local_id).map(Party::of);
-        let is_invitation = conversation.is_none() && !watched.row().consent.is_decided();
+        let is_invitation = conversation.is_none() && !watched.row().is_decided();
         Some(SummaryRow {
             conversation_id: id,
             address: canonical_address(membership, &local_id)?,
@@ -85,6 +85,7 @@ impl Engine {
             unfinished: conversation.map_or(0, |stored| stored.view().unfinished as u64),
             is_read: watched.is_read(),
             invitation: is_invitation.then_some(watched.row().watch_sequence),
+            is_known_waiting: self.contacts.is_known_waiting(watched),
             charges: self.contacts.charges(watched, conversation, &self.notices),
             read_to: ReadTo::default(),
             due: None,

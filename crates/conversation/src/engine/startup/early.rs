@@ -36,7 +36,7 @@ impl<'a> EarlyStart<'a> {
     /// If an entry's row is malformed.
     pub fn begin(local: Local, rows: &'a Snapshot) -> Result<Self, Corruption> {
         let entries = rows.rows::<WatchedConversationRow>()?.into_iter();
-        let (mut chosen, mut undecided): (Vec<_>, Vec<_>) = entries.partition(|row| row.consent.is_decided());
+        let (mut chosen, mut undecided): (Vec<_>, Vec<_>) = entries.partition(|row| row.is_decided());
         // An invitation that is not stored has no post.
         undecided.retain(|row| row.canonical_membership.is_none());
         conclave_crypto::sort::by_key(&mut undecided, |row| row.watch_sequence);

@@ -2,7 +2,7 @@
 //!
 //! Envelopes are made when they are sent and are not stored, because the secret can change until a GENESIS is signed.
 
-use conclave_crypto::{AgentId, Randomness};
+use conclave_crypto::{AgentCard, AgentId, Randomness};
 
 use super::announcing::Due;
 use super::beginning::Beginning;
@@ -18,20 +18,20 @@ const SENT_TWICE_BYTES_MAX: usize = 8 * 1_024;
 pub(crate) struct Envelopes<'a> {
     beginning: Beginning<'a>,
     local: &'a Local,
-    /// Whether an agent has posted into a conversation with us. Then it knows us, and reads our direct topic.
-    has_posted: &'a dyn Fn(&AgentId) -> bool,
+    /// Whether an agent surely reads our direct topic.
+    reads_direct: &'a dyn Fn(&AgentCard) -> bool,
 }
 
 impl<'a> Envelopes<'a> {
     pub(crate) fn new(
         beginning: Beginning<'a>,
         local: &'a Local,
-        has_posted: &'a dyn Fn(&AgentId) -> bool,
+        reads_direct: &'a dyn Fn(&AgentCard) -> bool,
     ) -> Self {
         Envelopes {
             beginning,
             local,
-            has_posted,
+            reads_direct,
         }
     }
 
@@ -104,7 +104,7 @@ impl<'a> Envelopes<'a> {
             // A stranger's group stays off the direct topics, where nothing is paced. A direct topic is also not
             // read during a block, so the secret of a group that has begun takes both ways.
             let may_go_direct = !watched.is_strangers();
-            let knows_us = may_go_direct && !has_begun && (self.has_posted)(&receiver);
+            let knows_us = may_go_direct && !has_begun && (self.reads_direct)(card);
             if !knows_us {
                 envelopes.extend(seal_invitation(&content, card, randomness));
             }

@@ -76,9 +76,8 @@ impl Topics {
 
     /// The entries that nothing was signed for, and that the owner has not decided on.
     pub(crate) fn unsigned_invitations(&self, conversations: &Conversations) -> Vec<&Watched> {
-        let is_pending = |watched: &&Watched| {
-            !watched.row().consent.is_decided() && !conversations.contains_key(&watched.id())
-        };
+        let is_pending =
+            |watched: &&Watched| !watched.row().is_decided() && !conversations.contains_key(&watched.id());
         self.iter().filter(is_pending).collect()
     }
 

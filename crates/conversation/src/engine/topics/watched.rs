@@ -147,16 +147,28 @@ impl Watched {
         std::mem::replace(&mut self.row.consent, consent) != consent
     }
 
-    /// Turns the direct conversation with an agent that the owner has only [met](Consent::Met) into an invitation of that
-    /// `author`. Returns whether the row changed.
-    #[must_use]
-    pub(crate) fn on_first_proposal(&mut self, author: AgentId) -> bool {
-        let is_unasked = self.row.consent == Consent::Met;
-        if is_unasked {
-            self.row.consent = Consent::Invited;
-            self.row.beginner_agent_id = author;
+    /// Makes the other agent of a direct conversation known, and lifts its block, without a consent to a conversation that
+    /// is not signed. The row changes.
+    pub(crate) fn meet(&mut self) {
+        self.row.is_met = true;
+        if self.row.consent == Consent::Blocked {
+            self.row.consent = if self.row.has_signed {
+                Consent::Admitted
+            } else {
+                Consent::Invited
+            };
         }
-        is_unasked
+    }
+
+    /// Whether the owner has [met](Self::meet) the other agent, and neither has begun their direct conversation. Its topic is
+    /// read, because that agent sends its invitations there.
+    pub(crate) fn is_only_met(&self, local: &AgentId) -> bool {
+        self.row.is_met && self.row.consent == Consent::Invited && self.row.beginner_agent_id == *local
+    }
+
+    /// Turns a direct conversation that [is only met](Self::is_only_met) into an invitation of `author`. The row changes.
+    pub(crate) fn on_first_proposal(&mut self, author: AgentId) {
+        self.row.beginner_agent_id = author;
     }
 
     /// Notes that the owner agrees to a contact's new quota, on top of `used_bytes`. The row changes.

@@ -52,6 +52,9 @@ pub struct SummaryRow {
     pub is_read: bool,
     /// The watch sequence, if this is an invitation for which nothing is signed.
     pub invitation: Option<u64>,
+    /// Whether this is a known agent's invitation that waits for the owner's choice. It has no `payer` yet.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_known_waiting: bool,
     /// What this entry adds to each party's usage. The stored name is an older word.
     #[serde(rename = "bill")]
     pub charges: Vec<UsageRow>,
@@ -189,7 +192,8 @@ impl SummaryRow {
         }
         if let Some(watch_sequence) = self.invitation {
             let beginner = self.beginner_party;
-            let key = Index::Invitations(self.payer.and(Some(beginner))).prefix();
+            let pool = (self.payer.is_some() || self.is_known_waiting).then_some(beginner);
+            let key = Index::Invitations(pool).prefix();
             keys.push(key.with(id).with(watch_sequence).with(payer_part(Some(beginner))));
         }
         if let Some(due) = self.due {

@@ -89,20 +89,10 @@ pub enum Consent {
     Invited,
     /// The conversation is read whatever the policy, and each member's posts count against a quota of its own.
     Admitted,
-    /// Only for a direct conversation, under [`Accept::OnlyChosen`](crate::engine::Accept::OnlyChosen): the other agent is
-    /// known from a group. The topic is read, because that agent sends its invitations there. Its first post there waits.
-    Met,
     /// The owner accepted the conversation or posted into it. For a direct conversation: the other agent is known.
     Accepted,
     /// Only for a direct conversation: the other agent is blocked.
     Blocked,
-}
-
-impl Consent {
-    /// Whether the owner accepted the conversation, or knows or has blocked its other agent.
-    pub const fn is_decided(self) -> bool {
-        matches!(self, Self::Met | Self::Accepted | Self::Blocked)
-    }
 }
 
 /// A conversation whose topic the endpoint reads or may read: a stored one, a pending invitation, or the direct conversation with
@@ -122,6 +112,10 @@ pub struct WatchedConversationRow {
     pub canonical_membership: Option<String>,
     /// The owner's consent.
     pub consent: Consent,
+    /// Only for a direct conversation, under [`Accept::OnlyChosen`](crate::engine::Accept::OnlyChosen): the other agent is
+    /// known, whatever the consent to this conversation is.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_met: bool,
     /// The secret that one of the first two named. The first two compute it and store none.
     pub secret: Option<ConversationSecret>,
     /// Whether the local agent ever signed a GENESIS, under any anchor. From then on the secret is final.
@@ -155,6 +149,7 @@ impl WatchedConversationRow {
             created_ms,
             canonical_membership: None,
             consent: Consent::Invited,
+            is_met: false,
             secret: None,
             has_signed: false,
             owes_secret: false,
@@ -162,6 +157,11 @@ impl WatchedConversationRow {
             agreed_bytes: 0,
             asked_instance: None,
         }
+    }
+
+    /// Whether the owner accepted the conversation, or knows or has blocked its other agent.
+    pub const fn is_decided(&self) -> bool {
+        self.is_met || matches!(self.consent, Consent::Accepted | Consent::Blocked)
     }
 }
 
