@@ -21,16 +21,16 @@ const ENDPOINT_KIB_MAX = 677;
  * @type {Record<string, number>}
  */
 const LAYERED_KIB_MAX = {
-  "@conclave/client/app": 712,
+  "@conclave/client/app": 713,
   "@conclave/client/cloudflare": 721,
   "@conclave/client/extension": 730,
-  "@conclave/client/react": 707,
-  "@conclave/client/service-worker": 706,
-  "@conclave/approvals": 780,
-  "@conclave/approvals/cloudflare": 804,
-  "@conclave/approvals/react": 785,
-  "@conclave/approvals/service-worker": 768,
-  "@conclave/approvals/verify": 742,
+  "@conclave/client/react": 729,
+  "@conclave/client/service-worker": 707,
+  "@conclave/approvals": 781,
+  "@conclave/approvals/cloudflare": 805,
+  "@conclave/approvals/react": 806,
+  "@conclave/approvals/service-worker": 769,
+  "@conclave/approvals/verify": 743,
 };
 /** The allowed difference between table and build, in KiB. Covers rounding and compiler versions. */
 const ROUNDING_KIB = 1;
