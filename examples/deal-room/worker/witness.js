@@ -102,7 +102,8 @@ export class Witness extends AgentObject {
     await scheduler.wait(Math.max(receivedAt + MAIL_DELAY_MS - Date.now(), 0));
     const { devices } = deal.conversations.find((one) => one.address === post.address);
     const mail = () => this.#mailIfAway(deal.users[devices[0] === post.author ? 1 : 0], receivedAt);
-    // One attempt at a time, so that each knows whether the one before has failed.
+    // One attempt at a time, so that each knows whether a mail has left.
+    // Expected: an earlier failure, which its own caller has got.
     this.#mailing = Promise.allSettled([this.#mailing]).then(mail);
     await this.#mailing;
   }
