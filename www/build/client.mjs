@@ -3,6 +3,7 @@
 // Without bundles a page asks for about 90 scripts, and the worker of each endpoint for about 70.
 
 import fs from "node:fs";
+import { createRequire } from "node:module";
 import path from "node:path";
 import { build } from "esbuild";
 import { entryPointsOf } from "./entry_points.mjs";
@@ -58,7 +59,9 @@ const fewChunks = {
 /** @param {string} site */
 async function buildReact(site) {
   // React is CommonJS, so `export *` would find no names.
-  const names = Object.keys(await import("react")).filter((name) => /^(use[A-Z]|create|memo$|Fragment$)/.test(name));
+  const names = Object.keys(createRequire(import.meta.url)("react")).filter((name) =>
+    /^(use[A-Z]|create|memo$|Fragment$)/.test(name),
+  );
   const contents = `export { ${names} } from "react";
     export { flushSync } from "react-dom";
     export { createRoot } from "react-dom/client";`;

@@ -71,6 +71,8 @@ export function useReading(view: ConversationSnapshot & ConversationActions): Re
     setReading(reading.answer());
     scroller?.follow();
   }
+  // At the end, only the page around the chat hides posts, and no button of ours would show them.
+  const unseen = scroller?.isFollowing ? 0 : reading.unseenIn(rows);
   const isReplaced = (row: Row): boolean => reading.isReplaced(row);
-  return { ref, scroller, seen, unseen: reading.unseenIn(rows), firstNew: reading.firstNew, isReplaced, onAnswer };
+  return { ref, scroller, seen, unseen, firstNew: reading.firstNew, isReplaced, onAnswer };
 }
