@@ -1,4 +1,4 @@
-//! Signs the statements of approvals, and verifies the signatures in them. `docs/receipt-format.md` has the format, and
+//! Signs the statements of approvals, and verifies the signatures in them. `apps/approvals/docs/receipt-format.md` has the format, and
 //! `apps/approvals/src/statements/rules/` has the rules.
 
 use conclave_crypto::{AgentKey, PublicKey, Signature, base64url};

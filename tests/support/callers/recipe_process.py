@@ -1,4 +1,4 @@
-"""One process of a recipe of docs/python.md, for agents/python_recipes.test.mjs. It prints what it paid, and the model's answer.
+"""One process of a recipe of apps/approvals/docs/python.md, for agents/python_recipes.test.mjs. It prints what it paid, and the model's answer.
 
     recipe_process.py MODULE FOLDER start CHAT PROMPT       runs until the pause, and then waits to be killed
     recipe_process.py MODULE FOLDER callback HEADERS BODY   resumes the chat that a callback names

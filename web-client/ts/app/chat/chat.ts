@@ -88,7 +88,7 @@ function Conversation(props: ChatProps & { readonly address: Address }): ReactNo
     h(Composer, {
       address,
       writing: writingOf(facts),
-      seen: view.isLoading ? undefined : reading.seen,
+      seen: reading.seen,
       send: view.send,
       onSubmit: reading.onAnswer,
       autoFocus,

@@ -13,7 +13,8 @@ export interface ReadingState {
   /** The `ref` of the element that scrolls. Its one child has the posts. */
   readonly ref: (element: HTMLElement | null) => void;
   readonly scroller: Scroller | undefined;
-  readonly seen: readonly Row[];
+  /** `undefined` while the conversation or its unread pages load. */
+  readonly seen: readonly Row[] | undefined;
   /** How many posts of others lie below what the person has seen. */
   readonly unseen: number;
   readonly firstNew: string | undefined;
@@ -74,5 +75,14 @@ export function useReading(view: ConversationSnapshot & ConversationActions): Re
   // At the end, only the page around the chat hides posts, and no button of ours would show them.
   const unseen = scroller?.isFollowing ? 0 : reading.unseenIn(rows);
   const isReplaced = (row: Row): boolean => reading.isReplaced(row);
-  return { ref, scroller, seen, unseen, firstNew: reading.firstNew, isReplaced, onAnswer };
+  const isLoading = view.isLoading || isLoadingUnread;
+  return {
+    ref,
+    scroller,
+    seen: isLoading ? undefined : seen,
+    unseen,
+    firstNew: reading.firstNew,
+    isReplaced,
+    onAnswer,
+  };
 }

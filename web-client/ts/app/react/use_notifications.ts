@@ -6,13 +6,13 @@ import { useEffect, useRef, useState } from "react";
 import type { Endpoint, PushOptions } from "../../endpoint/index.js";
 import { ConclaveError } from "../../rules/errors.js";
 import { optionCheck } from "../../rules/util/options.js";
-import { useConnection, useEndpoint } from "./provider.js";
+import { useConnection, useEndpoint, useSession } from "./provider.js";
 
 /** How to notify. */
 export interface NotificationsOptions extends PushOptions {
   /** The title of the notification that shows until the post is read. The default is "New message". */
   readonly title?: string;
-  /** The page that a click on a notification opens. The default is the current one, so set it if this hook runs on several pages. */
+  /** The page that a click on a notification opens. The default is the current one, without its query, which may hold a secret. */
   readonly navigate?: string;
 }
 
@@ -29,7 +29,7 @@ export interface NotificationsState {
    * worker does not start, or the errors of `Endpoint.enablePush`.
    */
   enable(): Promise<void>;
-  /** Turns the notifications off. Call it before a logout too, or the browser goes on notifying whoever uses it next. */
+  /** Turns the notifications off, once the endpoint is open. Call it before a logout too, or the browser goes on notifying whoever uses it next. */
   disable(): Promise<void>;
 }
 
@@ -45,6 +45,9 @@ const checkOptions = /* @__PURE__ */ optionCheck<NotificationsOptions>({
   navigate: true,
   invitations: true,
 });
+
+const notAllowed = (): ConclaveError =>
+  new ConclaveError("permission-denied", "Allow notifications for this site in your browser's settings.");
 
 /** `navigator.serviceWorker.ready` would wait for ever, unless the worker's scope includes the page. */
 async function register(script: string | URL): Promise<ServiceWorkerRegistration> {
@@ -80,21 +83,31 @@ export function useNotifications(serviceWorker: string | URL, options: Notificat
   const { title = "New message", navigate: page, invitations = false } = options;
   const endpoint = useEndpoint();
   const connection = useConnection();
+  const [, session] = useSession(() => undefined);
   const [last, setLast] = useState<Attempt | undefined>(undefined);
-  const renewal = useRef<Promise<void> | undefined>(undefined);
+  const renewal = useRef(Promise.resolve());
   const attempt = last?.endpoint === endpoint ? last : undefined;
   const available = endpoint !== undefined && "PushManager" in globalThis ? endpoint : undefined;
 
-  async function subscribe(open: Endpoint): Promise<void> {
-    const navigate = new URL(page ?? location.pathname + location.search, location.href).href;
-    await open.enablePush({ registration: await register(serviceWorker), title, navigate }, { invitations });
+  async function subscribe(open: Endpoint, registration: ServiceWorkerRegistration): Promise<void> {
+    const navigate = new URL(page ?? location.pathname, location.href).href;
+    await open.enablePush({ registration, title, navigate }, { invitations });
     setLast({ endpoint: open, status: "on" });
+  }
+
+  async function renew(open: Endpoint): Promise<void> {
+    // Subscribing would ask for the permission, without a click.
+    if (Notification.permission !== "granted") throw notAllowed();
+    const registration = await register(serviceWorker);
+    // A sign-out may have turned them off meanwhile.
+    if (open.state.push) await subscribe(open, registration);
   }
 
   // Since the last visit, a new build may have renamed the script, or the person may have withdrawn the permission.
   useEffect(() => {
     if (!available?.state.push) return undefined;
-    renewal.current = subscribe(available).catch((error: Error) => {
+    const renewed = renewal.current.then(() => renew(available));
+    renewal.current = renewed.catch((error: Error) => {
       // The earlier subscription goes on, and the next visit renews it.
       if (error instanceof ConclaveError && error.retryable)
         available.log.onFailure("renewing the notifications")(error);
@@ -109,15 +122,15 @@ export function useNotifications(serviceWorker: string | URL, options: Notificat
     async enable() {
       if (endpoint === undefined) throw connection.error ?? new ConclaveError("closed", "the endpoint is not open");
       if (available === undefined) throw new ConclaveError("unimplemented", "this browser has no Web Push here");
-      if ((await Notification.requestPermission()) !== "granted")
-        throw new ConclaveError("permission-denied", "Allow notifications for this site in your browser's settings.");
-      await subscribe(available);
+      if ((await Notification.requestPermission()) !== "granted") throw notAllowed();
+      await subscribe(available, await register(serviceWorker));
     },
     async disable() {
+      const open = await session.whenOpen();
       // A renewal that ends later would turn them on again.
       await renewal.current;
-      await endpoint?.disablePush();
-      setLast(endpoint && { endpoint, status: "off" });
+      await open.disablePush();
+      setLast({ endpoint: open, status: "off" });
     },
   };
 }

@@ -4,6 +4,7 @@
  */
 import { useEffect, useState } from "react";
 import type { Party } from "../../rules/content/statement.js";
+import { hasCode } from "../../rules/errors.js";
 import type { Address } from "../../rules/types.js";
 import { addressWith } from "../conversations/address_with.js";
 import { omitsDevice } from "../conversations/rules/membership.js";
@@ -62,5 +63,9 @@ export function useSelectedConversation(): SelectedConversation {
   async function selectWith(members: readonly Party[]): Promise<void> {
     select(await addressWith(await session.whenOpen(), members));
   }
-  return { address: isOfOthers && error === undefined ? undefined : address, select, selectWith };
+  return {
+    address: isOfOthers && !hasCode(error, "not-a-member", "invalid-address") ? undefined : address,
+    select,
+    selectWith,
+  };
 }

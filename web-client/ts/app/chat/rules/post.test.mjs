@@ -37,6 +37,7 @@ test("a yes that names an older post than the one above it is marked", () => {
     [second, first, null].map((after) => isCrossed([...offers, yes(after)], 2)),
     [false, true, true],
   );
+  assert.equal(isCrossed([offers[0], yes(second), offers[1]], 1), false, "it has overtaken the post that it names");
   assert.equal(isCrossed([yes(first)], 0), false, "the post that it names may be on an older page");
 });
 

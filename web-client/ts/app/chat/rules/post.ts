@@ -76,7 +76,7 @@ export function isCrossed(rows: readonly Row[], index: number): boolean {
   const after = row?.kind === "message" ? readContext(row.content)?.after : undefined;
   if (row === undefined || after === undefined) return false;
   const above = rows.findLastIndex(({ author }, at) => at < index && author !== row.author);
-  return above !== -1 && !rows.slice(above, index).some(({ hash }) => hash === after);
+  return above !== -1 && !rows.slice(above).some(({ hash }) => hash === after);
 }
 
 /** The start of a text. It never ends inside a character. */

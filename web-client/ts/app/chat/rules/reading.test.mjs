@@ -14,9 +14,14 @@ test("a row below the screen is not seen, and scrolling back forgets none", () =
   assert.equal(reading.see(ROWS, 1), reading);
 });
 
-test("a row whose author has replaced its text after it was seen stays marked", () => {
+test("a row whose author has replaced its text is unseen until it is on the screen again, and stays marked", () => {
   const replaced = [...ROWS.with(2, row("c", { hash: "another" })), row("e")];
-  const reading = new Reading().see(ROWS, 4).see(replaced, 5);
+  const before = new Reading().see(ROWS, 4);
+  const reading = before.see(replaced, 5);
+  assert.deepEqual(
+    [before, reading].map((one) => keysOf(one.seenOf(replaced))),
+    ["abd", "abcde"],
+  );
   assert.equal(keysOf(replaced.filter((one) => reading.isReplaced(one))), "c");
 });
 

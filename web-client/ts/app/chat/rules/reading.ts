@@ -4,17 +4,23 @@
  */
 import type { ConversationSnapshot, Row } from "../../conversations/rules/types.js";
 
+/** The hashes that a row had when the person saw it first, and last. */
+interface SeenHashes {
+  readonly first: string;
+  readonly last: string;
+}
+
 /** How far a person has read one conversation. Each change returns a new value, and otherwise the same one. */
 export class Reading {
-  /** By each row's key, the hash that it had when the person saw it first. */
-  readonly #seen: ReadonlyMap<string, string>;
+  /** By each row's key. */
+  readonly #seen: ReadonlyMap<string, SeenHashes>;
   /** `returning` lasts until the person sees her first unread row, or writes. */
   readonly #phase: "returning" | "reading";
   /** The key of the row below the line "New". */
   readonly firstNew: string | undefined;
 
   constructor(
-    seen: ReadonlyMap<string, string> = new Map(),
+    seen: ReadonlyMap<string, SeenHashes> = new Map(),
     phase: "returning" | "reading" = "returning",
     firstNew?: string,
   ) {
@@ -24,17 +30,17 @@ export class Reading {
   }
 
   seenOf(rows: readonly Row[]): Row[] {
-    return rows.filter(({ key }) => this.#seen.has(key));
+    return rows.filter((row) => this.#isSeen(row));
   }
 
   /** A dishonest author can announce one text, and have another certified. */
   isReplaced({ key, hash }: Row): boolean {
-    return (this.#seen.get(key) ?? hash) !== hash;
+    return (this.#seen.get(key)?.first ?? hash) !== hash;
   }
 
   /** How many posts of others the person has not reached. */
   unseenIn(rows: readonly Row[]): number {
-    return rows.filter(({ key, mine }) => !mine && !this.#seen.has(key)).length;
+    return rows.filter((row) => !row.mine && !this.#isSeen(row)).length;
   }
 
   /** The chat is on the screen. If the person returns to unread rows, the line moves to the first. */
@@ -46,8 +52,10 @@ export class Reading {
   /** The first `count` rows end above the lower edge of the screen. */
   see(rows: readonly Row[], count: number): Reading {
     const reached = rows.slice(0, count);
-    if (reached.every(({ key }) => this.#seen.has(key))) return this;
-    const seen = new Map([...this.seenOf(rows), ...reached].map(({ key, hash }) => [key, this.#seen.get(key) ?? hash]));
+    if (reached.every((row) => this.#isSeen(row))) return this;
+    const keys = new Set(rows.map(({ key }) => key));
+    const seen = new Map([...this.#seen].filter(([key]) => keys.has(key)));
+    for (const { key, hash } of reached) seen.set(key, { first: seen.get(key)?.first ?? hash, last: hash });
     return new Reading(seen, this.#phase, this.firstNew);
   }
 
@@ -59,6 +67,10 @@ export class Reading {
   /** The person has sent a post, so nothing above it is new to her. */
   answer(): Reading {
     return new Reading(this.#seen, "reading");
+  }
+
+  #isSeen({ key, hash }: Row): boolean {
+    return this.#seen.get(key)?.last === hash;
   }
 }
 
