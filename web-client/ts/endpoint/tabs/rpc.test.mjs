@@ -99,12 +99,12 @@ describe("messages between tabs", () => {
       { protocol: PROTOCOL, values: VALUE_MIGRATIONS.length, operations: Object.keys(OPERATIONS).sort() },
       {
         // Raise `PROTOCOL` with any change below.
-        protocol: 8,
+        protocol: 9,
         values: 5,
         operations:
           `acknowledge admitAddress agents arrivals checkRegistryKey choose choosePush clearStatistics clockOffset
           contacts conversations createUpload drain findSent forget history holdSends invitations isRegistered isSigned
-          listValues markDue name next nudge peek peekPage preview principal pushRound pushServerKey pushTarget
+          listValues markDue name next nudge peek peekPage preview principal principals pushRound pushServerKey pushTarget
           readState readValue refreshHeads registryKey reportedOpen retire safetyNumber scrub send
           sendOnce settled signHead signStatement statistics subscribe sweep timestamp unloadAll
           unsubscribe userId wake writeValue`.split(/\s+/),
