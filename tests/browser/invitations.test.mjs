@@ -29,7 +29,7 @@ describe("invitations and blocks", () => {
     await page.joinWith({ accept: "none" }, "ask-b");
     await invitationAt(page, "ask-b", "agent:ask-a");
     const shown = await page.evaluate(async () => {
-      const [{ preview, ...invitation }] = await window.agents["ask-b"].endpoint.invitations();
+      const [{ preview, devicesOf: _, ...invitation }] = await window.agents["ask-b"].endpoint.invitations();
       return { ...invitation, post: await preview() };
     });
     assert.deepEqual(shown, {
