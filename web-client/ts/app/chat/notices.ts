@@ -22,7 +22,6 @@ const NO_WARNINGS: Warnings & LoadState = {
   fullMembers: [],
   isPaused: false,
   isReadOnly: false,
-  offlineReason: null,
 };
 
 function liveWarnings(endpoint: Endpoint, written: Address): LiveValue<typeof NO_WARNINGS> {
@@ -115,7 +114,6 @@ export function Notices({ notices, actions, onChoose, show }: NoticesProps): Rea
       h("p", { role: notice.kind === "error" ? "alert" : undefined }, textOf(notice, show)),
       preview !== undefined &&
         h("p", {}, `${show.words.preview} `, h("bdi", {}, shortened(preview, PREVIEW_LENGTH_MAX))),
-      notice.kind === "offline" && notice.reason !== null && h("small", { lang: "en" }, notice.reason),
       buttons.length > 0 && h("div", { className: "conclave-buttons" }, ...buttons),
     );
   });

@@ -122,7 +122,7 @@ export interface ChatWords {
 
   /** The stored posts are being checked, so no post can be sent yet. */
   readonly opening: string;
-  /** The server cannot be reached. */
+  /** The server cannot be reached, or refuses the login. */
   readonly offline: string;
   /** The members are agreeing on their history, for example after the server was restored. */
   readonly paused: string;
@@ -241,7 +241,7 @@ export const CHAT_WORDS: ChatWords = {
   close: "Close",
 
   opening: "Checking your stored posts. You can send in a moment.",
-  offline: "The server cannot be reached. Posts marked “Sending” leave when it is back.",
+  offline: "The server cannot be reached, or your login has ended. Posts marked “Sending” wait until it answers again.",
   paused: "The members are comparing their histories. New posts wait until that is done.",
   awaited: (names) => `Waiting for ${names}.`,
   memberFull: (names) => `${names} must allow more posts first.`,

@@ -61,7 +61,7 @@ test("a final state is never shown as a wait, and takes no post", () => {
 
 test("a chat warns only of its own members and its own conversation", () => {
   const state = {
-    connection: { detail: null },
+    connection: {},
     keyChanges: [{ address: "agent:bob" }, { address: "agent:zoe" }],
     quotas: [{ kind: "member-full", address: "agent:zoe", member: "agent:zoe" }],
     conversations: [{ address: "agent:zoe" }],
@@ -69,13 +69,12 @@ test("a chat warns only of its own members and its own conversation", () => {
   assert.deepEqual(
     ["agent:bob", "agent:zoe"].map((address) => warningsOf(state, address, "agent:own")),
     [
-      { changedKeys: ["agent:bob"], fullMembers: [], isPaused: false, isReadOnly: false, offlineReason: null },
+      { changedKeys: ["agent:bob"], fullMembers: [], isPaused: false, isReadOnly: false },
       {
         changedKeys: ["agent:zoe"],
         fullMembers: ["agent:zoe"],
         isPaused: true,
         isReadOnly: false,
-        offlineReason: null,
       },
     ],
   );

@@ -19,8 +19,6 @@ export interface Warnings {
   /** Whether the conversation recovers, and accepts no posts meanwhile. */
   readonly isPaused: boolean;
   readonly isReadOnly: boolean;
-  /** Why the endpoint is offline, in English. It may be a login that has expired. */
-  readonly offlineReason: string | null;
 }
 
 export function warningsOf(state: EndpointState, address: Address, own: AgentAddress): Warnings {
@@ -32,7 +30,6 @@ export function warningsOf(state: EndpointState, address: Address, own: AgentAdd
     ),
     isPaused: state.conversations.some((one) => one.address === address),
     isReadOnly: state.connection.isReadOnly === true,
-    offlineReason: state.connection.detail,
   };
 }
 
@@ -59,9 +56,9 @@ export type Notice =
         | "full"
         | "newer"
         | "opening"
+        | "offline"
         | "paused";
     }
-  | { readonly kind: "offline"; readonly reason: string | null }
   | { readonly kind: "invitation"; readonly from: Party; readonly preview: string | undefined }
   | { readonly kind: "newDevice"; readonly from: Party; readonly device: AgentAddress }
   | { readonly kind: "changedKey" | "memberFull" | "awaited"; readonly members: readonly Party[] };
@@ -77,8 +74,7 @@ function finalNotice({ view, warnings, connection, isEndedByApp }: ChatFacts): N
 /** Why posts are not certified now. Each reason explains those after it, so one is enough. */
 function waitNotice({ view, warnings, connection }: ChatFacts): Notice | undefined {
   const { status } = connection;
-  if (status === "opening") return { kind: status };
-  if (status === "offline") return { kind: status, reason: warnings.offlineReason };
+  if (status === "opening" || status === "offline") return { kind: status };
   const full = partiesOf(view.members.filter(({ agent }) => warnings.fullMembers.includes(agent)));
   if (full.length > 0) return { kind: "memberFull", members: full };
   const awaited = partiesOf(view.members.filter(({ isAwaited }) => isAwaited));

@@ -21,7 +21,11 @@ export function Devices({ children }: { children?: ReactNode }) {
             {state === "retired" && <span className="badge">Retired</span>}
             {state !== "retired" && !isCurrent && (
               <Action
-                run={() => confirm("This device can then never write or sign again. Retire it?") && retire(agent)}
+                run={() =>
+                  confirm(
+                    "That device can then never sign again, so its conversations end. If it is lost, also end its login. Retire it?",
+                  ) && retire(agent)
+                }
               >
                 Retire
               </Action>

@@ -13,6 +13,9 @@ export function Page({ user, children }: { user: string; children: ReactNode }) 
   const { status, error, retry, reset } = useConnection();
   const endpoint = useEndpoint();
 
+  const askAndReset = () =>
+    confirm("Delete all conversations on this device for good? Export those that you need first.") && reset();
+
   /** The next person at this browser must not get this user's notifications. */
   async function signOut(event: SubmitEvent<HTMLFormElement>) {
     if (!endpoint?.state.push) return;
@@ -39,13 +42,13 @@ export function Page({ user, children }: { user: string; children: ReactNode }) 
       {status === "failed" && (
         <div role="alert" className="row">
           {messageOf(error, "This page keeps trying.")} <Action run={retry}>Try again</Action>
-          {isBeyondRepair(error) && <Action run={reset}>Delete this device's history and start again</Action>}
+          {isBeyondRepair(error) && <Action run={askAndReset}>Delete this device's history and start again</Action>}
         </div>
       )}
       {status === "offline" && error && <p role="alert">{messageOf(error)}</p>}
       {status === "retired" && (
         <div role="alert" className="row">
-          This device is retired. <Action run={reset}>Delete its history and start again</Action>
+          This device is retired. <Action run={askAndReset}>Delete its history and start again</Action>
         </div>
       )}
       {children}
