@@ -3,7 +3,7 @@
  * its own way. So `<Chat>` shows a conversation for the app. This file arranges its parts.
  */
 import { createElement as h, type ReactNode, useId } from "react";
-import type { Address } from "../../rules/types.js";
+import type { Address, AgentAddress } from "../../rules/types.js";
 import { isOwn, partiesOf, signersNeeded } from "../conversations/rules/membership.js";
 import type { Row } from "../conversations/rules/types.js";
 import { useConnection, useReadable, useSession } from "../react/provider.js";
@@ -11,7 +11,7 @@ import { useConversation } from "../react/use_conversations.js";
 import { Composer } from "./composer.js";
 import { useExport } from "./export.js";
 import { Notices, useWarnings } from "./notices.js";
-import { type ChatAppearance, usePresenter, withStyles } from "./presenter.js";
+import { type ChatAppearance, type Presenter, usePresenter, withStyles } from "./presenter.js";
 import { noticesOf, writingOf } from "./rules/notices.js";
 import { hasHistory } from "./rules/post.js";
 import { alertOf } from "./task.js";
@@ -51,21 +51,26 @@ export interface ChatProps extends ChatAppearance {
  */
 export function Chat(props: ChatProps): ReactNode {
   const { address, className = "", children } = props;
-  const { words } = usePresenter(props);
+  const show = usePresenter(props);
+  const { words } = show;
   const [{ error }, { lastAddress: own }] = useSession((state) => state);
   // With this key, nothing passes from one conversation to the next.
   const content =
     address === undefined || address === null
       ? h("div", { className: "conclave-choose" }, error ? alertOf(words.error(error)) : words.choose, children)
-      : h(Conversation, { ...props, address, key: `${own} ${address}` });
+      : h(Conversation, { ...props, address, own, show, key: `${own} ${address}` });
   return h("div", { ref: withStyles, className: `conclave-chat ${className}` }, content);
 }
 
-function Conversation(props: ChatProps & { readonly address: Address }): ReactNode {
-  const { address, isEnded = false, autoFocus = false, verifyUrl, renderDetails, renderAfter } = props;
-  const show = usePresenter(props);
+interface ConversationProps extends ChatProps {
+  readonly address: Address;
+  readonly own: AgentAddress | undefined;
+  readonly show: Presenter;
+}
+
+function Conversation(props: ConversationProps): ReactNode {
+  const { address, own, show, isEnded = false, autoFocus = false, verifyUrl, renderDetails, renderAfter } = props;
   const endpoint = useReadable();
-  const [, { lastAddress: own }] = useSession(() => undefined);
   const connection = useConnection();
   const view = useConversation(address);
   const reading = useReading(view);

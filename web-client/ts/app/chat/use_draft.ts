@@ -2,7 +2,7 @@
 import { useSyncExternalStore } from "react";
 import type { Address } from "../../rules/types.js";
 import { addressesOf } from "../conversations/rules/address.js";
-import { useSession } from "../react/provider.js";
+import { useProvidedSession } from "../react/provider.js";
 import type { Session } from "../react/session.js";
 import { DraftStore } from "./draft_store.js";
 import type { Draft } from "./rules/draft.js";
@@ -11,7 +11,7 @@ const stores = /* @__PURE__ */ new WeakMap<Session, Map<string, DraftStore>>();
 
 /** The draft stays while the endpoint fails and opens again, but no other agent of the same provider gets it. */
 export function useDraft(address: Address): [Draft, DraftStore] {
-  const [, session] = useSession(() => undefined);
+  const session = useProvidedSession();
   const own = session.lastAddress;
   const key = own === undefined ? "" : `${own} ${addressesOf(address, own).address}`;
   const byKey = stores.get(session) ?? new Map<string, DraftStore>();

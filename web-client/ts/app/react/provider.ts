@@ -72,10 +72,16 @@ export function ConclaveProvider(props: ConclaveProviderProps): ReactNode {
   return createElement(SessionContext.Provider, { value: session }, props.children);
 }
 
-/** @internal */
-export function useSession<T>(select: (state: SessionState) => T): [T, Session] {
+/** The provider's session, without a subscription to its state. @internal */
+export function useProvidedSession(): Session {
   const session = useContext(SessionContext);
   if (session === undefined) throw invalidOptions("this hook needs a <ConclaveProvider> above it");
+  return session;
+}
+
+/** @internal */
+export function useSession<T>(select: (state: SessionState) => T): [T, Session] {
+  const session = useProvidedSession();
   const selected = useSyncExternalStore(
     session.subscribe,
     () => select(session.get()),

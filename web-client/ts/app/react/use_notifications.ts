@@ -6,7 +6,7 @@ import { useEffect, useRef, useState } from "react";
 import type { Endpoint, PushOptions } from "../../endpoint/index.js";
 import { ConclaveError } from "../../rules/errors.js";
 import { optionCheck } from "../../rules/util/options.js";
-import { useConnection, useEndpoint, useSession } from "./provider.js";
+import { useConnection, useEndpoint, useProvidedSession } from "./provider.js";
 
 /** How to notify. */
 export interface NotificationsOptions extends PushOptions {
@@ -83,7 +83,7 @@ export function useNotifications(serviceWorker: string | URL, options: Notificat
   const { title = "New message", navigate: page, invitations = false } = options;
   const endpoint = useEndpoint();
   const connection = useConnection();
-  const [, session] = useSession(() => undefined);
+  const session = useProvidedSession();
   const [last, setLast] = useState<Attempt | undefined>(undefined);
   const renewal = useRef(Promise.resolve());
   const attempt = last?.endpoint === endpoint ? last : undefined;

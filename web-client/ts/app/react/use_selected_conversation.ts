@@ -8,7 +8,7 @@ import { hasCode } from "../../rules/errors.js";
 import type { Address } from "../../rules/types.js";
 import { addressWith } from "../conversations/address_with.js";
 import { omitsDevice } from "../conversations/rules/membership.js";
-import { useReadable, useSession } from "./provider.js";
+import { useReadable, useProvidedSession } from "./provider.js";
 import { useConversation } from "./use_conversations.js";
 
 /** The result of {@link useSelectedConversation}. The functions need no `this`. */
@@ -47,7 +47,7 @@ function select(address: Address | undefined): void {
  */
 export function useSelectedConversation(): SelectedConversation {
   const endpoint = useReadable();
-  const [, session] = useSession(() => undefined);
+  const session = useProvidedSession();
   const [address, setAddress] = useState<Address | undefined>(undefined);
   useEffect(() => {
     const follow = (): void => setAddress(addressInPage());
