@@ -92,6 +92,15 @@ export async function measure(stage, scaled) {
   reportValue(`extra work in ${history}`, longest.cpuMs - large.cpuMs, "ms of CPU", 150);
   check(`extra wasm memory in ${history}`, longest.wasmMiB - large.wasmMiB, "MiB", 12);
 
+  // docs/capacity.md prices these two. The agent answers no text that begins with "quiet".
+  const answered = await stage.cost("large", () => active.send("agent:large", "hello"));
+  reportValue("rows written for a post and its answer", answered.rowsWritten, "rows");
+  const group = `group:large,${[first, active, long].map(({ name }) => name)}`;
+  await stage.cost("large", () => active.send(group, "quiet: all four sign this"));
+  await long.close();
+  const witnessed = await stage.cost("large", () => active.send(group, "quiet: one is away"));
+  reportValue("rows written as a witness of a post among four, while one is away", witnessed.rowsWritten, "rows");
+
   const day = await stage.cost("large", async () => {
     await objects.call("large", "maintain");
     await eventually("the sweep", async () => (await objects.call("large", "stored")).sweptAt > 0);
