@@ -242,6 +242,9 @@ test("a stranger's invitation can be previewed, accepted and blocked", async () 
   await reader.block();
   await list.when("an empty list", ({ length }) => length === 0);
   await reader.when("the block", ({ isBlocked }) => isBlocked);
+  assert.deepEqual((await conversations(grace).load()).blocked, [
+    { address: "agent:frank", sharedAddress: "group:frank,grace", member: "agent:frank" },
+  ]);
   await reader.accept();
   await reader.when("the end of the block", ({ isBlocked }) => !isBlocked);
   await list.when("the line", ({ length }) => length === 1);
@@ -401,9 +404,10 @@ test("a view names the member that it waits for, and fails the post when that de
   const talk = watched(conversation(nia, groupOf(nia, ola, lost)));
   await talk.send("one");
   assert.equal((await talk.shows("one certified")).isEnded, false);
+  const list = watchedList(nia);
+  await list.when("the line", ([line]) => line?.isEnded === false);
   await lost.close();
-  // An old time spares the five seconds.
-  await nia.send(talk.address, withContext("two", { at: nia.now() - 5_000, after: null }), { until: "stored" });
+  await talk.send("two");
   const awaited = ({ members }) => members.flatMap(({ user, isAwaited }) => (isAwaited ? [user] : []));
   await talk.when("the absent member", (snapshot) => awaited(snapshot).join() === "user:pat");
 
@@ -413,6 +417,7 @@ test("a view names the member that it waits for, and fails the post when that de
   const ended = await talk.shows("one certified", "two failed");
   assert.deepEqual([ended.isEnded, awaited(ended)], [true, []]);
   assert.match(ended.rows[1].error, /user:pat is retired/);
+  await list.when("the end", ([line]) => line.isEnded);
   assert.equal(await addressWith(nia, ["user:ola", "user:pat"]), groupOf(nia, ola, next));
 });
 
@@ -437,8 +442,7 @@ test("an open view learns of a retirement by itself: ever later while it is quie
   await talk.shows("one certified");
   for (const _ of [1, 1, 2]) await skip();
   await second.close();
-  // An old time spares the five seconds.
-  await tess.send(talk.address, withContext("two", { at: tess.now() - 5_000, after: null }), { until: "stored" });
+  await talk.send("two");
   await talk.when("the wait", ({ members }) => members.some(({ isAwaited }) => isAwaited));
   await retireDevice(await device("ugo", "third"), second.address);
   assert.equal(await skip(), MINUTE_MS);

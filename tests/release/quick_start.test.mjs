@@ -146,7 +146,7 @@ describe("the quick start", () => {
         .fill(email)
         .then(() => press(ann, "Write"));
     await writeTo("nobody@example.org");
-    await ann.getByRole("alert").getByText("has never opened the app").waitFor();
+    await ann.getByRole("alert").getByText("Ask them to open this app").waitFor();
     await writeTo(USER);
     await send(ann, "Lunch is on me");
     await lineOf(dana, ANN).click();
@@ -185,6 +185,18 @@ describe("the quick start", () => {
     await cem.getByText("Choose a conversation").waitFor();
   });
 
+  test("a person blocks somebody whom she has accepted, and takes that back", async () => {
+    await press(dana, "Block");
+    await lineOf(dana, ANN).waitFor({ state: "hidden" });
+    await press(dana, "Write to the assistant");
+    await dana.getByText("Blocked", { exact: true }).click();
+    await assertAccessibleInBothThemes(dana);
+    await press(dana, ANN);
+    await showsCertified(dana, "Lunch is on me");
+    await press(dana, "Unblock");
+    await lineOf(dana, ANN).waitFor();
+  });
+
   test("a second device says why the first one's chat is not there, and retires the first", async () => {
     const why = "Its conversations are not here";
     assert.equal(await dana.getByText(why).count(), 0);
@@ -199,6 +211,10 @@ describe("the quick start", () => {
     await phone.getByText("Retired", { exact: true }).waitFor();
     await dana.reload();
     await dana.getByRole("button", { name: "Delete its history and start again" }).waitFor();
+    await ann.reload();
+    await ann.getByText(`because ${USER} can no longer sign`).waitFor();
+    await press(ann, "← Conversations");
+    await lineOf(ann, USER).getByText("Ended").waitFor();
   });
 
   test("with plain wrangler dev, a person without an open tab is notified, and the notification leads to the post", async (t) => {

@@ -22,9 +22,9 @@ const ENDPOINT_KIB_MAX = 677;
  */
 const LAYERED_KIB_MAX = {
   "@conclave/client/app": 713,
-  "@conclave/client/cloudflare": 721,
-  "@conclave/client/extension": 730,
-  "@conclave/client/react": 729,
+  "@conclave/client/cloudflare": 722,
+  "@conclave/client/extension": 731,
+  "@conclave/client/react": 730,
   "@conclave/client/service-worker": 707,
   "@conclave/approvals": 781,
   "@conclave/approvals/cloudflare": 805,

@@ -12,9 +12,9 @@ import { Composer } from "./composer.js";
 import { useExport } from "./export.js";
 import { Notices, useWarnings } from "./notices.js";
 import { type ChatAppearance, type Presenter, usePresenter, withStyles } from "./presenter.js";
-import { noticesOf, writingOf } from "./rules/notices.js";
+import { noticesOf, offersBlock, writingOf } from "./rules/notices.js";
 import { hasHistory } from "./rules/post.js";
-import { alertOf } from "./task.js";
+import { alertOf, button, useTask } from "./task.js";
 import { Timeline } from "./timeline.js";
 import { useReading } from "./use_reading.js";
 
@@ -78,13 +78,15 @@ function Conversation(props: ConversationProps): ReactNode {
   const others = partiesOf(view.members.filter((one) => endpoint && !isOwn(one, endpoint)));
   const keepFocus = (): void => reading.scroller?.focus();
   const exporting = useExport(view, { name: show.names(others), verifyUrl, onClose: keepFocus }, show);
+  const blocking = useTask(show);
+  const block = offersBlock(facts) && button(show.words.block, () => (keepFocus(), blocking.run(view.block)));
   const titleId = useId();
 
   const { length } = view.members;
   const title = h(
     "div",
     {},
-    h("h2", { id: titleId }, others.length > 0 ? show.parties(others) : show.words.posts),
+    h("h2", { id: titleId }, others.length > 0 ? show.parties(others) : show.words.untitled),
     length > 0 && h("p", {}, show.words.quorum(signersNeeded(length, !hasHistory(view)), length)),
   );
   const composer =
@@ -102,7 +104,8 @@ function Conversation(props: ConversationProps): ReactNode {
   return h(
     "div",
     { role: "group", "aria-labelledby": titleId },
-    h("div", { className: "conclave-bar" }, show.faces(others), title, exporting.button, props.children),
+    h("div", { className: "conclave-bar" }, show.faces(others), title, block, exporting.button, props.children),
+    blocking.alert,
     exporting.panel,
     h(Timeline, { address, own, view, reading, renderDetails, renderAfter, show }),
     h(Notices, { notices: noticesOf(facts), actions: view, onChoose: keepFocus, show }),

@@ -2,7 +2,7 @@
 import { createElement as h, type ReactNode, useRef, useState } from "react";
 import { markHidden } from "../../rules/content/hidden.js";
 import type { Address, GroupAddress } from "../../rules/types.js";
-import type { ConversationSummary, Row } from "../conversations/rules/types.js";
+import type { BlockedConversation, ConversationSummary, Row } from "../conversations/rules/types.js";
 import { useConversations } from "../react/use_conversations.js";
 import { type ChatAppearance, type Presenter, usePresenter, withStyles } from "./presenter.js";
 import { shortened, timesOf } from "./rules/post.js";
@@ -28,17 +28,22 @@ function previewOf(last: Row | undefined, isGroup: boolean, show: Presenter): Re
   return h("span", {}, author && h("bdi", {}, author), author && ": ", h("bdi", {}, text));
 }
 
+function markOf({ isEnded, isInvitation }: ConversationSummary, { words }: Presenter): string | undefined {
+  if (isEnded) return words.isEnded;
+  return isInvitation ? words.isInvitation : undefined;
+}
+
 interface LineProps extends Pick<ConversationListProps, "selected" | "onSelect"> {
   readonly summary: ConversationSummary;
   readonly show: Presenter;
 }
 
 function Line({ summary, selected, onSelect, show }: LineProps): ReactNode {
-  const { address, sharedAddress, members, last, unread, isInvitation } = summary;
+  const { address, sharedAddress, members, last, unread } = summary;
   const { words } = show;
   // An upload can fail while the person looks at another conversation.
   const hasFailed = useDraft(address)[0].unsent.some(({ state }) => state.kind === "failed");
-  const mark = hasFailed ? words.notSent : isInvitation ? words.isInvitation : undefined;
+  const mark = hasFailed ? words.notSent : markOf(summary, show);
   // A line has no room to say that a date is only its author's word.
   const time = last && timesOf(last).time;
   const props = {
@@ -58,6 +63,23 @@ function Line({ summary, selected, onSelect, show }: LineProps): ReactNode {
   return h("li", {}, h("button", props, ...content));
 }
 
+/** A blocked person's posts may be evidence, so they stay within reach, behind a closed disclosure. */
+function blockedList(
+  blocked: readonly BlockedConversation[],
+  onSelect: ConversationListProps["onSelect"],
+  show: Presenter,
+): ReactNode {
+  const buttons = blocked.map(({ member, sharedAddress }) =>
+    h(
+      "li",
+      { key: sharedAddress },
+      button(show.name(member), () => onSelect(sharedAddress)),
+    ),
+  );
+  const summary = h("summary", { className: "conclave-hint" }, show.words.blockedMembers);
+  return h("details", {}, summary, h("ul", { className: "conclave-items conclave-buttons" }, buttons));
+}
+
 /**
  * Lists this device's conversations, the newest first, with strangers' invitations. It needs a {@link ConclaveProvider} above it, and
  * brings its own styles. A conversation is listed from its first post on.
@@ -72,7 +94,7 @@ export function ConversationList(props: ConversationListProps): ReactNode {
   const show = usePresenter(props);
   const { words } = show;
   const [limit, setLimit] = useState(LINES_PER_PAGE);
-  const { conversations, isLoading, error } = useConversations({ limit });
+  const { conversations, blocked, isLoading, error } = useConversations({ limit });
   const list = useRef<HTMLElement | null>(null);
   function showMore(): void {
     // The pressed button will go.
@@ -94,5 +116,6 @@ export function ConversationList(props: ConversationListProps): ReactNode {
       lines,
     ),
     lines.length >= limit && button(words.moreConversations, showMore),
+    blocked.length > 0 && blockedList(blocked, onSelect, show),
   );
 }

@@ -61,6 +61,7 @@ function textOf(notice: Notice, show: Presenter): string {
     case "changedKey":
     case "memberFull":
     case "awaited":
+    case "membersRetired":
       return words[notice.kind](show.names(notice.members));
     default:
       return words[notice.kind];

@@ -23,15 +23,21 @@ export interface ChatWords {
   readonly noConversations: string;
   /** The button that makes the list longer. */
   readonly moreConversations: string;
+  /** Opens the list of blocked members. */
+  readonly blockedMembers: string;
   /** Follows the number of unread posts, for screen readers. */
   readonly unread: string;
   /** Marks a stranger's conversation in the list. */
   readonly isInvitation: string;
+  /** Marks a conversation in the list that retirements have ended. */
+  readonly isEnded: string;
   /** Stands for the last post of a conversation that has none. */
   readonly noPosts: string;
 
   /** Stands in place of a chat without an `address`. */
   readonly choose: string;
+  /** The title while the members are not known, as for a conversation on another device. */
+  readonly untitled: string;
   /** Stands below the title. */
   readonly quorum: (needed: number, members: number) => string;
   /** The label of the posts, for screen readers. */
@@ -132,8 +138,10 @@ export interface ChatWords {
   readonly memberFull: (names: string) => string;
   /** The conversation is on another device of the own user. */
   readonly elsewhere: string;
-  /** The conversation takes no further posts. */
+  /** The app has ended the conversation. */
   readonly ended: string;
+  /** The conversation has ended, because the devices of these members are retired. */
+  readonly membersRetired: (names: string) => string;
   /** The endpoint was opened with `readOnly`. */
   readonly readOnly: string;
   /** This device is retired. */
@@ -148,7 +156,7 @@ export interface ChatWords {
   readonly newDevice: (name: string) => string;
   /** The button that accepts an invitation or a device. */
   readonly accept: string;
-  /** The button that blocks a stranger. */
+  /** The button that blocks a stranger, or the other of two people. */
   readonly block: string;
   /** The user has blocked the other member. */
   readonly blocked: string;
@@ -170,6 +178,7 @@ const ADVICE: Partial<Record<ErrorCode, string>> = {
   "quota-exceeded": "This browser’s storage is full. The chat goes on when there is room.",
   "too-large": "The file is too large.",
   "newer-schema": "This page is out of date. Reload it.",
+  "permission-denied": "This account may not do that here. If somebody else has signed in, reload the page.",
   unauthenticated: "Your login has ended. Sign in again.",
 };
 
@@ -187,11 +196,14 @@ export const CHAT_WORDS: ChatWords = {
   conversations: "Conversations",
   noConversations: "No conversations on this device yet. A conversation stays on the device where it began.",
   moreConversations: "Show more",
+  blockedMembers: "Blocked",
   unread: "unread",
   isInvitation: "Invitation",
+  isEnded: "Ended",
   noPosts: "No posts yet",
 
   choose: "Choose a conversation",
+  untitled: "Conversation",
   quorum: (needed, members) => `${needed} of ${members} must sign`,
   posts: "Posts",
   postsKeys: "Tab goes to the newest post. The up and down arrows go to the others, and Enter shows who has signed.",
@@ -247,6 +259,8 @@ export const CHAT_WORDS: ChatWords = {
   memberFull: (names) => `${names} must allow more posts first.`,
   elsewhere: "This conversation is on another of your devices. Its posts stay on the devices that signed them.",
   ended: "This conversation has ended. Its posts stay on the devices that signed them.",
+  membersRetired: (names) =>
+    `This conversation has ended, because ${names} can no longer sign with the same device. Its posts stay. To go on, begin a new one.`,
   readOnly: "You can read this conversation here, but not write.",
   retired: "This device is retired. You can read and export its posts, but not write.",
   changedKey: (names) =>
@@ -256,7 +270,7 @@ export const CHAT_WORDS: ChatWords = {
   newDevice: (name) => `${name} has a new device. Its posts are hidden until you accept it.`,
   accept: "Accept",
   block: "Block",
-  blocked: "You have blocked this member.",
+  blocked: "You have blocked this member on this device.",
   unblock: "Unblock",
   full: "This conversation has used up its room on this device, so new posts wait.",
   allow: "Allow more",

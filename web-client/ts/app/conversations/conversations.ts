@@ -18,8 +18,8 @@ const checkOptions = /* @__PURE__ */ optionCheck<ConversationsOptions>({ limit: 
  * Lists an endpoint's conversations, the newest first, with strangers' invitations.
  * A subscriber to a long list gets its first 25 lines before the others.
  *
- * A conversation's position follows the time that the author gave its newest post. If that time is missing or in the future, the time
- * at which the list first had the post is used. The list leaves out a blocked agent, and the own user's other devices.
+ * A conversation's position follows the time at which the backend got its newest post. If that is not known, the author's date counts,
+ * but not a future one. Blocked agents are listed apart, and the own user's other devices are left out.
  *
  * @example
  * ```ts

@@ -194,6 +194,7 @@ class Line {
       last,
       unread: reading?.unread ?? 0,
       isInvitation: invitations.has(address),
+      isEnded: reading?.isEnded ?? false,
     };
   }
 

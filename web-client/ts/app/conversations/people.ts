@@ -7,6 +7,7 @@ import type { Endpoint } from "../../endpoint/index.js";
 import { looksLikeDevice } from "../../rules/addresses.js";
 import type { EndpointEvent } from "../../rules/events.js";
 import { errorFields } from "../../rules/log/line.js";
+import type { Party } from "../../rules/content/statement.js";
 import type { Address, AgentAddress, UserAddress } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";
 import { type Directory, ErasedUser } from "../users/directory.js";
@@ -62,6 +63,11 @@ export class People {
     return Promise.all(membersOf(address, this.#endpoint.address).map((agent) => this.#member(agent)));
   }
 
+  /** An agent's user, or the agent if it has none. */
+  async partyOf(agent: AgentAddress): Promise<Party> {
+    return partyOfMember(await this.#member(agent));
+  }
+
   /** Whether the stored lists say that every other device of a conversation counts. Nothing more can be known during the store's check. */
   async areStoredAsOk(address: Address): Promise<boolean> {
     const isOk = async (agent: AgentAddress): Promise<boolean> => {
@@ -78,8 +84,8 @@ export class People {
     if (isGroup(address)) return false;
     if (blocked.includes(address)) return true;
     if (!looksLikeDevice(address)) return false;
-    const party = partyOfMember(await this.#member(address));
-    for (const other of blocked) if (partyOfMember(await this.#member(other)) === party) return true;
+    const party = await this.partyOf(address);
+    for (const other of blocked) if ((await this.partyOf(other)) === party) return true;
     return false;
   }
 

@@ -45,6 +45,8 @@ export class View implements ConversationView {
   #shown: readonly Row[] = [];
   /** The first post of a waiting invitation. */
   #preview: "unknown" | "loading" | { readonly text: string } = "unknown";
+  /** When a read last found more certified posts than the one before. */
+  #grownAt = -Infinity;
   /** Cancels the timer that `#awaitedIn` has set. */
   #cancelTimer: (() => void) | undefined;
 
@@ -209,6 +211,9 @@ export class View implements ConversationView {
     if (!isEarly) void this.#roster.refresh();
     const reading = await this.#timeline.read(move);
     checkMembership(this.#written, reading.members, endpoint);
+    const hasGrown = reading.total > (this.#reading?.total ?? Infinity);
+    // Estimate: it only chooses what is shown.
+    this.#grownAt = hasGrown ? endpoint.now() : this.#grownAt;
     this.#reading = reading;
     const { rows, hasOlder, hasNewer, unread, members, isEnded } = reading;
     const awaited = this.#awaitedIn(reading);
@@ -236,8 +241,9 @@ export class View implements ConversationView {
     const { stalls, recoveries } = endpoint.state;
     const waits = [...stalls, ...recoveries].filter(({ address }) => address === this.address);
     const missing = waits.flatMap((event) => event.waits?.missing ?? []);
+    const facts = { own: endpoint.address, members, pending, missing, grownAt: this.#grownAt };
     // Estimate: it only chooses what is shown.
-    const { awaited, changesInMs } = waitOf({ own: endpoint.address, members, pending, missing, now: endpoint.now() });
+    const { awaited, changesInMs } = waitOf({ ...facts, now: endpoint.now() });
     const delayMs = Math.min(changesInMs, this.#roster.nextLookupInMs(members, awaited));
     if (delayMs < Infinity && this.isWatched && !closed.aborted)
       this.#cancelTimer = endpoint.clock.startTimer(() => this.#live.refresh(), delayMs);

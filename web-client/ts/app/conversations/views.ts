@@ -4,7 +4,7 @@
  * that they share.
  */
 import type { EndpointEvent } from "../../rules/events.js";
-import type { Address } from "../../rules/types.js";
+import type { Address, AgentAddress } from "../../rules/types.js";
 import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import { type Live, LiveValue } from "../live/live.js";
 import { type Affected, ALL, only } from "./changes.js";
@@ -12,7 +12,7 @@ import { Lines } from "./lines.js";
 import { addressesOf } from "./rules/address.js";
 import { LOADING_LIST } from "./rules/loading.js";
 import { omitsDevice } from "./rules/membership.js";
-import type { ConversationsSnapshot, ConversationSummary } from "./rules/types.js";
+import type { BlockedConversation, ConversationsSnapshot, ConversationSummary } from "./rules/types.js";
 import type { Services } from "./services.js";
 import { View } from "./view.js";
 
@@ -98,17 +98,31 @@ export class Views {
     if (affected !== undefined) changes.report(affected, isProgress ? "status" : "history");
   }
 
+  async #blocked(): Promise<BlockedConversation[]> {
+    const { endpoint, catalog, people } = this.#services;
+    const describe = async (agent: AgentAddress): Promise<BlockedConversation> => ({
+      ...addressesOf(agent, endpoint.address),
+      member: await people.partyOf(agent),
+    });
+    return Promise.all((await catalog.get()).blocked.map(describe));
+  }
+
   #createList(limit: number): Live<ConversationsSnapshot> {
     const { endpoint, changes, catalog } = this.#services;
-    const loaded = (lines: readonly ConversationSummary[]): ConversationsSnapshot => ({
+    const loaded = (
+      lines: readonly ConversationSummary[],
+      blocked: readonly BlockedConversation[],
+    ): ConversationsSnapshot => ({
       isLoading: false,
       error: undefined,
       conversations: lines.slice(0, limit),
+      blocked,
     });
     const showFirst = (summaries: readonly ConversationSummary[]): void => {
-      if (summaries.length === FIRST_LINES && list.get().isLoading) list.set(loaded(summaries));
+      if (summaries.length === FIRST_LINES && list.get().isLoading) list.set(loaded(summaries, []));
     };
-    const read = async (): Promise<ConversationsSnapshot> => loaded(await this.#lines.read(limit, showFirst));
+    const read = async (): Promise<ConversationsSnapshot> =>
+      loaded(await this.#lines.read(limit, showFirst), await this.#blocked());
     // It begins with the last list's snapshot, so a page that asks for more lines does not flash.
     const last = [...this.#lists.values()].at(-1)?.get() ?? LOADING_LIST;
     const list: LiveValue<ConversationsSnapshot> = new LiveValue(endpoint, {

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ConclaveError, storageFull } from "../../../rules/errors.ts";
 import { LOADING } from "../../conversations/rules/loading.ts";
-import { noticesOf, warningsOf, writingOf } from "./notices.ts";
+import { noticesOf, offersBlock, warningsOf, writingOf } from "./notices.ts";
 
 const ann = (fields) => ({ agent: "agent:u-ann", user: "user:ann", device: "ok", isAwaited: false, ...fields });
 const AWAITED = { members: [ann({ isAwaited: true })] };
@@ -49,14 +49,35 @@ test("a final state is never shown as a wait, and takes no post", () => {
   const retired = new ConclaveError("device-retired", "retired");
   const corrupt = new ConclaveError("corrupt", "damaged");
   assertStates([
-    [{ ...AWAITED, status: "offline", isEnded: true }, "ended", "closed"],
+    [{ ...AWAITED, status: "offline", isEnded: true }, "membersRetired", "closed"],
     [{ ...AWAITED, isEndedByApp: true }, "ended", "closed"],
     [{ status: "offline", warnings: { isReadOnly: true } }, "readOnly", "closed"],
+    [{ isEnded: true, isBlocked: true }, "membersRetired blocked", "closed"],
     [ELSEWHERE, "elsewhere", "closed"],
     [{ ...ELSEWHERE, isEndedByApp: true }, "ended", "closed"],
     [{ ...AWAITED, status: "retired", failure: retired, isEnded: true }, "retired", "closed"],
     [{ status: "failed", failure: corrupt, error: corrupt }, "error", "closed"],
   ]);
+});
+
+test("the notice of an end names only those whose device is retired", () => {
+  const members = [ann(), ann({ agent: "agent:u-ben", user: "user:ben", device: "retired" })];
+  assert.deepEqual(noticesOf(factsOf({ members, isEnded: true })), [{ kind: "membersRetired", members: ["user:ben"] }]);
+});
+
+test("the header offers a block only between two people, and only where no notice does", () => {
+  const members = [ann(), ann({ agent: "agent:u-ben", user: "user:ben" })];
+  const offers = (view) => offersBlock(factsOf({ members, ...view }));
+  assert.equal(offers({}), true);
+  for (const view of [
+    { isBlocked: true },
+    { isEnded: true },
+    { warnings: { isReadOnly: true } },
+    { invitation: { from: "user:ben" } },
+    { members: [ann(), ann({ agent: "agent:shop", user: undefined })] },
+    { members: [...members, ann({ agent: "agent:u-cem", user: "user:cem" })] },
+  ])
+    assert.equal(offers(view), false, JSON.stringify(view));
 });
 
 test("a chat warns only of its own members and its own conversation", () => {

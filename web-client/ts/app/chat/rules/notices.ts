@@ -61,13 +61,15 @@ export type Notice =
     }
   | { readonly kind: "invitation"; readonly from: Party; readonly preview: string | undefined }
   | { readonly kind: "newDevice"; readonly from: Party; readonly device: AgentAddress }
-  | { readonly kind: "changedKey" | "memberFull" | "awaited"; readonly members: readonly Party[] };
+  | { readonly kind: "changedKey" | "memberFull" | "awaited" | "membersRetired"; readonly members: readonly Party[] };
 
 /** The notice of a state that waiting does not change. */
 function finalNotice({ view, warnings, connection, isEndedByApp }: ChatFacts): Notice | undefined {
   if (connection.status === "retired") return { kind: "retired" };
   if (hasCode(view.error, "not-a-member")) return { kind: isEndedByApp ? "ended" : "elsewhere" };
-  if (view.isEnded || isEndedByApp) return { kind: "ended" };
+  if (isEndedByApp) return { kind: "ended" };
+  if (view.isEnded)
+    return { kind: "membersRetired", members: partiesOf(view.members.filter(({ device }) => device === "retired")) };
   return warnings.isReadOnly ? { kind: "readOnly" } : undefined;
 }
 
@@ -104,11 +106,20 @@ export function noticesOf(facts: ChatFacts): Notice[] {
       notices.push({ kind: "newDevice", from: partyOfMember(member), device: member.agent });
 
   const final = finalNotice(facts);
-  if (final !== undefined) return [...notices, final];
+  // A block holds for the user's other conversations too, so it can be ended after this one has.
+  const canUnblock = view.isBlocked && !warnings.isReadOnly && connection.status !== "retired";
+  if (final !== undefined) return canUnblock ? [...notices, final, { kind: "blocked" }] : [...notices, final];
   const asked = questions(view);
   const isExplained = error !== undefined || view.isLoading || view.isBlocked || view.isFull;
   const wait = isExplained ? undefined : waitNotice(facts);
   return [...notices, ...asked, ...(wait === undefined ? [] : [wait])];
+}
+
+/** Whether the header offers to block the other of two people. An invitation has a button of its own. */
+export function offersBlock(facts: ChatFacts): boolean {
+  const { members, isBlocked, invitation } = facts.view;
+  const areTwoPeople = members.length === 2 && members.every(({ user }) => user !== undefined);
+  return areTwoPeople && !isBlocked && invitation === undefined && finalNotice(facts) === undefined;
 }
 
 /**

@@ -19,6 +19,8 @@ export interface WaitFacts {
   readonly pending: readonly PostEvent[];
   /** The members that the engine names in a stall or a recovery. */
   readonly missing: readonly AgentAddress[];
+  /** When the viewer last saw the history grow; `-Infinity` if it has not. */
+  readonly grownAt: number;
   readonly now: number;
 }
 
@@ -44,7 +46,8 @@ export function waitOf(facts: WaitFacts): Wait {
   // Posts are certified one at a time, so only one of them waits for members.
   const next = published.find(({ stage }) => stage !== "sent") ?? published[0];
   const oldest = published.reduce((time, { content }) => Math.min(time, wordsOf(content).at ?? Infinity), Infinity);
-  const dueInMs = oldest + PATIENCE_MS - facts.now;
+  // While a backlog is certified, its posts are old, and yet nobody is missing.
+  const dueInMs = Math.max(oldest, facts.grownAt) + PATIENCE_MS - facts.now;
   const late = next !== undefined && dueInMs <= 0 ? nextSteps(next, facts) : [];
   return {
     awaited: [...new Set([...late, ...facts.missing])].filter(

@@ -1,7 +1,12 @@
 /** A page renders before the store is read, and a server has no store. Both show these snapshots. */
 import type { ConversationSnapshot, ConversationsSnapshot } from "./types.js";
 
-export const LOADING_LIST: ConversationsSnapshot = { isLoading: true, error: undefined, conversations: [] };
+export const LOADING_LIST: ConversationsSnapshot = {
+  isLoading: true,
+  error: undefined,
+  conversations: [],
+  blocked: [],
+};
 
 export const LOADING: ConversationSnapshot = {
   isLoading: true,

@@ -82,7 +82,7 @@ function wait(posts, more = {}) {
     return { author, stage, signedBy, storedBy, content: withContext("hi", { at: NOW - ageMs, after: null }) };
   });
   const members = ["own", "ann", "ben", "cem"].map((name) => member(name));
-  return waitOf({ own: OWN, members, pending, missing: [], now: NOW, ...more });
+  return waitOf({ own: OWN, members, pending, missing: [], grownAt: -Infinity, now: NOW, ...more });
 }
 
 test("members are awaited when a post that has left is five seconds old", () => {
@@ -92,6 +92,11 @@ test("members are awaited when a post that has left is five seconds old", () => 
     awaited: ["agent:ann", "agent:ben", "agent:cem"],
     changesInMs: Infinity,
   });
+});
+
+test("nobody is awaited while a backlog of old posts is being certified", () => {
+  assert.deepEqual(wait([{ stage: "sent" }], { grownAt: NOW - 1_000 }), { awaited: [], changesInMs: 4_000 });
+  assert.equal(wait([{ stage: "sent" }], { grownAt: NOW - 5_000 }).awaited.length, 3);
 });
 
 test("the awaited members are those who must take the next step of the next post", () => {

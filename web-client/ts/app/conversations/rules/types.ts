@@ -71,7 +71,7 @@ export interface ConversationMember {
   readonly user: UserAddress | undefined;
   /** Whether its word counts now. The posts of an `unaccepted` device are hidden until {@link ConversationActions.acceptDevice}. */
   readonly device: DeviceCheck;
-  /** A post that is five seconds old waits for this member. In a group of four or more, not every awaited member is needed. */
+  /** A post waits for this member, and none was certified for five seconds. In a group of four or more, not every awaited member is needed. */
   readonly isAwaited: boolean;
 }
 
@@ -99,7 +99,7 @@ export interface ConversationSnapshot extends LoadState {
   readonly invitation: ConversationInvitation | undefined;
   /** A member has used up its storage quota. The conversation is not read until {@link ConversationActions.accept}. */
   readonly isFull: boolean;
-  /** The other member of two is blocked, so the list leaves this conversation out. {@link ConversationActions.accept} ends the block. */
+  /** The other member of two is blocked, so the list has it apart. {@link ConversationActions.accept} ends the block. */
   readonly isBlocked: boolean;
   /**
    * This device is retired, or so many others are that no post can be certified again. The rows stay, and
@@ -120,6 +120,14 @@ export interface ConversationAddresses {
 export interface ConversationsSnapshot extends LoadState {
   /** The newest first. It is empty while the list is loading. */
   readonly conversations: readonly ConversationSummary[];
+  /** One entry for each agent that this one has blocked, whatever the `limit`. Open it to read or export its posts, or to end the block. */
+  readonly blocked: readonly BlockedConversation[];
+}
+
+/** The conversation with a blocked agent alone. It has no posts if that agent was blocked from a group. */
+export interface BlockedConversation extends ConversationAddresses {
+  /** The agent's user, or the agent if it has none. */
+  readonly member: Party;
 }
 
 /** A line in the list of {@link conversations}. */
@@ -132,4 +140,6 @@ export interface ConversationSummary extends ConversationAddresses {
   readonly unread: number;
   /** A stranger began the conversation, and this agent has neither accepted nor answered it. */
   readonly isInvitation: boolean;
+  /** As in {@link ConversationSnapshot.isEnded}, by the stored device lists. The list asks the Registry for no newer ones. */
+  readonly isEnded: boolean;
 }

@@ -1,3 +1,4 @@
+import { ConclaveError } from "@conclave/client";
 import { useEndpoint, useSelectedConversation } from "@conclave/client/react";
 import { useState } from "react";
 import { Action, useAction } from "./parts.tsx";
@@ -16,7 +17,10 @@ export function NewConversation() {
 
   // With the stand-in login, a user's id is the email address. With your own, look the id up here. List more users for a group.
   const writeToPerson = useAction(async () => {
-    await selectWith([`user:${email.toLowerCase()}`]);
+    await selectWith([`user:${email.toLowerCase()}`]).catch((error) => {
+      const hasNoDevice = error instanceof ConclaveError && error.code === "unknown-agent";
+      throw hasNoDevice ? new Error(`${email} has no device that can take part. Ask them to open this app.`) : error;
+    });
     setEmail("");
   });
 

@@ -1,10 +1,12 @@
-import { useDevices } from "@conclave/client/react";
+import { useConnection, useDevices } from "@conclave/client/react";
 import type { ReactNode } from "react";
 import { Action, messageOf, SafetyNumber, Time } from "./parts.tsx";
 
 /** Each browser in which the user has signed in is a device, with a key of its own. */
 export function Devices({ children }: { children?: ReactNode }) {
   const { devices = [], error, retire } = useDevices();
+  // The page says why such a device can ask the backend nothing.
+  const canAsk = !["retired", "failed"].includes(useConnection().status);
 
   return (
     <section className="card" aria-labelledby="devices">
@@ -30,12 +32,12 @@ export function Devices({ children }: { children?: ReactNode }) {
                 Retire
               </Action>
             )}
-            {state === "active" && !isCurrent && <SafetyNumber device={agent} />}
+            {state === "active" && !isCurrent && canAsk && <SafetyNumber device={agent} />}
           </li>
         ))}
       </ul>
       {children}
-      {error && <p role="alert">{messageOf(error)}</p>}
+      {error && canAsk && <p role="alert">{messageOf(error)}</p>}
     </section>
   );
 }
