@@ -112,7 +112,7 @@ test("an endpoint ends when another user's login takes the place of its own", as
     return fetch(url, { ...init, headers });
   };
   await assert.rejects(hana.send(shop.address, "in whose name?"));
-  assert.match((await hana.closed).message, /another user/);
+  await assert.rejects(Promise.reject(await hana.closed), { code: "unauthenticated", message: /another user/ });
   assert.deepEqual(await shop.conversations(), []);
 });
 
@@ -146,7 +146,7 @@ test("a device does not keep the token of a user who has signed out, although it
   await using shop = await program("kims-shop");
   login.token = await loginOf("leo");
   await assert.rejects(endpoint.send(shop.address, "in whose name?"));
-  assert.match((await endpoint.closed).message, /another user/);
+  await assert.rejects(Promise.reject(await endpoint.closed), { code: "unauthenticated", message: /another user/ });
   assert.deepEqual(await shop.conversations(), []);
 });
 

@@ -102,7 +102,8 @@ test("a feed outlasts every failure that is not the deployment's refusal", async
 test("a refusal in the response headers ends a feed with the deployment's reason", async (t) => {
   for (const code of [3, 7, 11, 12, 16]) {
     const world = start(t, { failures: [trailersOnly(code)] });
-    const { detail } = await until("the refusal", () => world.eventsOf("refused")[0]);
+    const kind = code === 7 || code === 16 ? "credential-refused" : "refused";
+    const { detail } = await until("the refusal", () => world.eventsOf(kind)[0]);
     assert.match(detail, /: the reason(\. |$)/);
     assert.deepEqual(world.takeAll(), []);
   }

@@ -27,7 +27,7 @@ const LAYERED_KIB_MAX = {
   "@conclave/client/react": 730,
   "@conclave/client/service-worker": 707,
   "@conclave/approvals": 781,
-  "@conclave/approvals/cloudflare": 805,
+  "@conclave/approvals/cloudflare": 806,
   "@conclave/approvals/react": 806,
   "@conclave/approvals/service-worker": 769,
   "@conclave/approvals/verify": 743,

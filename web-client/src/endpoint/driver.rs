@@ -424,7 +424,7 @@ impl Driver {
                 Ok(outcome) => outcome,
                 Err(error) => {
                     let detail = error.to_string();
-                    return inbox.send(Message::Feed(FeedEvent::Refused { detail }));
+                    return inbox.send(Message::Feed(FeedEvent::CredentialRefused { detail }));
                 }
             };
             if let SendOutcome::RouterRestarted { router_instance_id } = outcome {

@@ -18,6 +18,9 @@ impl Driver {
             FeedEvent::Refused { detail } => {
                 return Err(Failure::new(Code::Unknown, detail));
             }
+            FeedEvent::CredentialRefused { detail } => {
+                return Err(Failure::new(Code::Unauthenticated, detail));
+            }
             FeedEvent::Behind { reading } => self.fetch_newest(reading),
             // It only wakes the loop, which then takes the envelopes.
             FeedEvent::Readable => {}

@@ -98,6 +98,8 @@ pub(crate) enum FeedEvent {
     Offline { detail: String, retry_in_ms: u32 },
     /// The deployment rejected the subscription, which has ended.
     Refused { detail: String },
+    /// The deployment has refused the credential for good, for example because another user has signed in.
+    CredentialRefused { detail: String },
     /// [`Feeds::take`] has envelopes again.
     Readable,
     /// A feed has missed many envelopes.
@@ -204,6 +206,9 @@ impl Drop for Feeds {
 fn parse(event: &JsEvent) -> FeedEvent {
     match event.kind().as_str() {
         "refused" => FeedEvent::Refused {
+            detail: event.detail(),
+        },
+        "credential-refused" => FeedEvent::CredentialRefused {
             detail: event.detail(),
         },
         "offline" => FeedEvent::Offline {

@@ -104,7 +104,7 @@ export function ConversationList(props: ConversationListProps): ReactNode {
 
   const { selected, onSelect, className = "" } = props;
   const lines = conversations.map((summary) => h(Line, { key: summary.address, summary, selected, onSelect, show }));
-  const isEmpty = lines.length === 0 && error === undefined;
+  const isEmpty = lines.length + blocked.length === 0 && error === undefined;
   return h(
     "div",
     { ref: withStyles, className: `conclave-conversations ${className}` },

@@ -43,7 +43,8 @@ export function useExport(
     if (endpoint === undefined) return;
     setFile(undefined);
     const fingerprint = await fingerprintOf(await endpoint.registryKey());
-    const made = await view.export({ signal });
+    // The answer of a blocked member would not be read.
+    const made = await view.export(view.isBlocked ? { signal, confirm: false } : { signal });
     const silent = view.members.filter(({ agent }) => agent !== endpoint.address && !made.confirmedBy.includes(agent));
     const unconfirmed = partiesOf(silent);
     setFile({ href: URL.createObjectURL(made), unconfirmed, hasTimestamp: made.timestamp !== undefined, fingerprint });

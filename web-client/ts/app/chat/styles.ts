@@ -53,7 +53,7 @@ const COMMON = `
 
 const LIST = `
 :where(.conclave-conversations) { min-height: 0; overflow-y: auto; }
-.conclave-conversations > :is(p, details, .conclave-action) { margin: 0.75rem 0.625rem; }
+.conclave-conversations > :is(p, details, .conclave-action) { width: auto; margin: 0.75rem 0.625rem; }
 .conclave-conversations summary { padding-block: 0.5rem; cursor: pointer; }
 .conclave-line {
   position: relative; display: grid; grid-template-columns: 2.25rem minmax(0, 1fr) auto; gap: 0 0.625rem; align-items: center; width: 100%; margin: 0;

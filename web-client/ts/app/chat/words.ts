@@ -178,8 +178,7 @@ const ADVICE: Partial<Record<ErrorCode, string>> = {
   "quota-exceeded": "This browser’s storage is full. The chat goes on when there is room.",
   "too-large": "The file is too large.",
   "newer-schema": "This page is out of date. Reload it.",
-  "permission-denied": "This account may not do that here. If somebody else has signed in, reload the page.",
-  unauthenticated: "Your login has ended. Sign in again.",
+  unauthenticated: "Your login is no longer accepted. Reload the page, and sign in again.",
 };
 
 function errorText(error: unknown): string {

@@ -15,7 +15,7 @@ import { type Consumer, type Received, TopicReader } from "../backend/topic_read
 import type { Limits, StoredEnvelope, Topic } from "../backend/types.js";
 import type { CallOptions, Connection } from "../transport/connection.js";
 import { RouterService } from "../transport/protobuf.js";
-import { isRetryable } from "../transport/retry.js";
+import { isCredentialRefused, isRetryable } from "../transport/retry.js";
 import { CallFailure, explain } from "../transport/status.js";
 import { abortable } from "../../rules/util/abort.js";
 import { hexOf } from "../../rules/util/hex.js";
@@ -42,11 +42,11 @@ export const GET_INSTANCE = rpcOf(RouterService.method.getInstance, ({ routerIns
 /** Calls that were begun before they were needed. A failed one resolves with `undefined`. */
 export type EarlyAnswers = Map<Rpc<never, unknown>, Promise<unknown>>;
 
-/** What a feed reports. Nothing follows `refused`. */
+/** What a feed reports. Nothing follows a refusal. */
 export type FeedEvent =
   | { readonly kind: "online"; readonly instance: string }
   | { readonly kind: "offline"; readonly detail: string; readonly retryInMs: number }
-  | { readonly kind: "refused"; readonly detail: string }
+  | { readonly kind: "refused" | "credential-refused"; readonly detail: string }
   /** `take` has envelopes again. */
   | { readonly kind: "readable" }
   /** A topic has missed many envelopes, so `newest` is worth a call. */
@@ -105,7 +105,8 @@ export class Feed {
         if (failures > QUIET_FAILURES_MAX || !isRetryable(end))
           this.#report({ kind: "offline", detail: explain(end), retryInMs });
       },
-      refused: (end) => this.#report({ kind: "refused", detail: explain(end) }),
+      refused: (end) =>
+        this.#report({ kind: isCredentialRefused(end) ? "credential-refused" : "refused", detail: explain(end) }),
     };
     this.#reader = new TopicReader(connection, this.#interest, consumer, this.#closed.signal);
   }

@@ -45,7 +45,7 @@ export function NewConversation() {
         />
         <button aria-disabled={writeToPerson.isRunning}>Write</button>
       </form>
-      {writeToPerson.problem}
+      {isOpen && writeToPerson.problem}
     </fieldset>
   );
 }

@@ -25,7 +25,7 @@ export function Devices({ children }: { children?: ReactNode }) {
               <Action
                 run={() =>
                   confirm(
-                    "That device can then never sign again, so its conversations end. If it is lost, also end its login. Retire it?",
+                    "That device can then never sign again, so its conversations end. While it stays open, it may still read new posts. If it is lost, also end its login. Retire it?",
                   ) && retire(agent)
                 }
               >

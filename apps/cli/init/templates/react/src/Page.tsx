@@ -8,12 +8,6 @@ const isBeyondRepair = (error: unknown) =>
   error instanceof ConclaveError &&
   ["key-used-elsewhere", "agent-lost", "corrupt", "registry-untrusted"].includes(error.code);
 
-function failureText(error: unknown): string {
-  if (error instanceof ConclaveError && error.code === "permission-denied")
-    return "This account may not use this device. If somebody else has signed in, reload the page.";
-  return messageOf(error, "This page keeps trying.");
-}
-
 /** The frame around the app: who is signed in, and what is wrong with the connection. */
 export function Page({ user, children }: { user: string; children: ReactNode }) {
   const { status, error, retry, reset } = useConnection();
@@ -47,7 +41,7 @@ export function Page({ user, children }: { user: string; children: ReactNode }) 
 
       {status === "failed" && (
         <div role="alert" className="row">
-          {failureText(error)} <Action run={retry}>Try again</Action>
+          {messageOf(error, "This page keeps trying.")} <Action run={retry}>Try again</Action>
           {isBeyondRepair(error) && <Action run={askAndReset}>Delete this device's history and start again</Action>}
         </div>
       )}

@@ -8,6 +8,8 @@ import { type ComponentProps, useEffect, useState } from "react";
 export function messageOf(error: unknown, advice = "Try again later."): string {
   if (error instanceof ConclaveError && ["network-unavailable", "unavailable"].includes(error.code))
     return `The service is unavailable for now. ${advice}`;
+  if (error instanceof ConclaveError && error.code === "unauthenticated")
+    return "Your login is no longer accepted. Reload the page, and sign in again.";
   return error instanceof Error ? error.message : String(error);
 }
 
