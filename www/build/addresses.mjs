@@ -8,7 +8,7 @@ import { exists, inCheckout } from "./files.mjs";
 export const isPicture = (file) => /\.(svg|png|jpg|webp|gif)$/.test(file);
 
 /**
- * A picture's version for dark mode, if it has one. For `receipt.webp` that is `receipt-dark.webp`.
+ * A picture's version for dark mode, if it has one. For `room.webp` that is `room-dark.webp`.
  * @param {string} file
  */
 export function darkPictureOf(file) {
@@ -24,10 +24,7 @@ export function addressOf(file) {
   if (isPicture(file)) return `/source/${file}`;
   if (!file.endsWith(".md")) return `/source/${file}/`;
   if (file === "README.md") return "/docs/overview/";
-  // The approvals' main guide has `/docs/approvals/`, and their other pages lie below it.
-  if (file === "apps/approvals/docs/approvals.md") return "/docs/approvals/";
-  if (file === "apps/approvals/README.md") return "/docs/approvals/package/";
-  return path.join("/docs", file.replace(/^apps\/|\bdocs\/|(README)?\.md$/g, "").toLowerCase(), "/");
+  return path.join("/docs", file.replace(/^(apps|docs)\/|(README)?\.md$/g, "").toLowerCase(), "/");
 }
 
 /**

@@ -6,13 +6,13 @@ import fs from "node:fs";
 import { createRequire } from "node:module";
 import path from "node:path";
 import { build } from "esbuild";
-import { entryPointsOf } from "./entry_points.mjs";
+import { ENTRY_POINTS } from "./entry_points.mjs";
 import { inCheckout } from "./files.mjs";
 
 const DIST = inCheckout("target/client-package/dist");
 
 /** The entry points for a plain page, which may import several. They share chunks, so that it has one wasm module and one set of error classes. */
-export const PUBLISHED = entryPointsOf("client").filter(([name]) => !/\/(cloudflare|service-worker)$/.test(name));
+export const PUBLISHED = ENTRY_POINTS.filter(([name]) => !/\/(cloudflare|service-worker)$/.test(name));
 
 /** The site's one copy of React. The client's entry `react.js` and the demo both import it. */
 const REACT = "/client/react_library.js";
@@ -36,7 +36,7 @@ const separateGlue = {
 };
 
 /** Pages use these together with `index.js`. Not `verify.js`: a page that only verifies should load little. */
-const ADDITIONS = ["app.js", "extension.js", "react.js"].map((entry) => path.join(DIST, entry));
+const ADDITIONS = ["app.js", "react.js"].map((entry) => path.join(DIST, entry));
 
 /**
  * Makes each addition import `index.js`. esbuild writes one chunk for each set of entry points that share code. Without

@@ -14,18 +14,13 @@ import { bundle } from "./page.mjs";
 
 const DESCRIPTION_CHARACTERS = 160;
 
-/** Each page in these folders is published, also if nothing links to it. */
-const FOLDERS = ["docs", "apps/approvals/docs"];
-
-/** Follows links from the pages in `FOLDERS`. Returns each page's sections by file, and the other files reached. */
+/** Follows links from every page in `docs/`. Returns each page's sections by file, and the other files reached. */
 function collect() {
-  const names = FOLDERS.flatMap((folder) =>
-    fs
-      .readdirSync(inCheckout(folder), { recursive: true, encoding: "utf8" })
-      .filter((name) => name.endsWith(".md") && !name.includes("node_modules"))
-      .sort()
-      .map((name) => `${folder}/${name.replaceAll(path.sep, "/")}`),
-  );
+  const names = fs
+    .readdirSync(inCheckout("docs"), { recursive: true, encoding: "utf8" })
+    .filter((name) => name.endsWith(".md"))
+    .sort()
+    .map((name) => `docs/${name.replaceAll(path.sep, "/")}`);
   const files = new Set(names);
   /** @type {Map<string, Section[]>} */
   const pages = new Map();

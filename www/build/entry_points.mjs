@@ -1,17 +1,16 @@
-// The built packages lie outside every `node_modules`, so a bundler must be told where their entry points are.
+// The built package lies outside every `node_modules`, so a bundler must be told where its entry points are.
 
 import { inCheckout, read } from "./files.mjs";
 
+const PACKAGE = "target/client-package";
+
+/** @type {{ name: string, exports: Record<string, string | { default: string }> }} */
+const { name, exports } = JSON.parse(read(`${PACKAGE}/package.json`));
+
 /**
- * Returns each script that a built package exports: the name that an app imports, and the file.
- * @param {"client" | "approvals"} library
- * @returns {[name: string, file: string][]}
+ * Each script that the client exports: the name that an app imports, and the file.
+ * @type {[name: string, file: string][]}
  */
-export function entryPointsOf(library) {
-  const folder = `target/${library}-package`;
-  /** @type {{ name: string, exports: Record<string, string | { default: string }> }} */
-  const { name, exports } = JSON.parse(read(`${folder}/package.json`));
-  return Object.entries(exports).flatMap(([entry, target]) =>
-    typeof target === "string" ? [] : [[name + entry.slice(1), inCheckout(`${folder}/${target.default}`)]],
-  );
-}
+export const ENTRY_POINTS = Object.entries(exports).flatMap(([entry, target]) =>
+  typeof target === "string" ? [] : [[name + entry.slice(1), inCheckout(`${PACKAGE}/${target.default}`)]],
+);

@@ -23,7 +23,6 @@ export function buildHome(site) {
     deploy: section("Deploy it"),
     example: section("Agents are members"),
     compare: section("Compare it"),
-    approvals: section("Approvals"),
     weak: section("Where it is weak"),
   });
 }

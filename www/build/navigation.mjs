@@ -17,7 +17,7 @@ export function menuOf(pages) {
   const groups = pages.get(INDEX)?.slice(1) ?? [];
   const listed = new Set([INDEX, ...groups.flatMap(({ links }) => links.map(({ file }) => file))]);
   const others = [...pages]
-    .filter(([file]) => /(^|\/)docs\/[^/]+$/.test(file) && !listed.has(file))
+    .filter(([file]) => /^docs\/[^/]+$/.test(file) && !listed.has(file))
     .map(([file, [{ title }]]) => ({ href: addressOf(file), label: title }));
   return [...groups, { title: "More", links: others }].filter(({ links }) => links.length > 0);
 }

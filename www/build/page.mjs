@@ -3,12 +3,11 @@
 import path from "node:path";
 import { build } from "esbuild";
 import { PUBLISHED, REACT_ALIASES } from "./client.mjs";
-import { entryPointsOf } from "./entry_points.mjs";
 import { inCheckout, read, write } from "./files.mjs";
 import { frame } from "./frame.mjs";
 
 /**
- * Bundles files of `www/<folder>` into `/<folder>/`. The approvals go into the bundle. The client stays outside: pages load it from `/client/`.
+ * Bundles files of `www/<folder>` into `/<folder>/`. The client stays outside: pages load it from `/client/`.
  * @param {string} site @param {string} folder
  */
 export function bundle(site, folder, entries = ["main.ts", "style.css"]) {
@@ -21,7 +20,6 @@ export function bundle(site, folder, entries = ["main.ts", "style.css"]) {
     format: "esm",
     target: "es2022",
     alias: {
-      ...Object.fromEntries(entryPointsOf("approvals")),
       ...Object.fromEntries(PUBLISHED.map(([name, file]) => [name, `/client/${path.basename(file)}`])),
       ...REACT_ALIASES,
     },

@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import fs from "node:fs";
 import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
-import { entryPointsOf } from "./entry_points.mjs";
+import { ENTRY_POINTS } from "./entry_points.mjs";
 import { inCheckout, read, write } from "./files.mjs";
 import { frame, head } from "./frame.mjs";
 
@@ -24,7 +24,7 @@ async function bundled(entry) {
     write: false,
     format: "esm",
     target: "es2022",
-    alias: Object.fromEntries([...entryPointsOf("client"), ...entryPointsOf("approvals")]),
+    alias: Object.fromEntries(ENTRY_POINTS),
   });
   return outputFiles[0].text;
 }
@@ -39,7 +39,6 @@ export async function buildVerify(site) {
     style: `<style>${style}</style>`,
     script: `<script type="module">${script}</script>`,
     wasm: packed(`${CLIENT}/conclave_web_client_bg.wasm`),
-    receipt: packed("www/verify/sample-receipt.json"),
     sample: packed("www/verify/sample.jsonl"),
   };
   write(site, "/verify/", frame(read("www/verify/index.html"), "/verify/", parts));

@@ -1,9 +1,8 @@
-/** The demo's entry point. A window runs one named agent, the four members of the playground, or an approval. */
+/** The demo's entry point. A window runs one named agent, or the four members of the playground. */
 import { Endpoint, ConclaveError } from "@conclave/client";
 
 import { deployment, withAccess } from "./access.js";
 import { clearFailure, showFailure } from "./alert.js";
-import { showApproval } from "./approval/page.js";
 import { byId, element } from "../shared/dom.js";
 import { arriveForm, movedPage } from "./move.js";
 import { roleOf } from "./playground/cast.js";
@@ -65,7 +64,6 @@ function showRoom(endpoint: Endpoint, playground?: Playground): void {
 }
 
 async function begin(): Promise<void> {
-  if (new URLSearchParams(location.search).has("approval")) return showApproval(content);
   const name = agentOfWindow();
   if (name === undefined) return showStart("");
   const waiting = element("p", { class: "opening quiet", role: "status" }, "Opening…");

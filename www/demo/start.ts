@@ -67,7 +67,7 @@ export function startPage(
   const alone = element(
     "section",
     { class: "alone" },
-    seats(ROLES.map((role) => PARTS[role])),
+    seats(),
     element(first, {}, "Take a seat. ", element("br"), "Try to break it."),
     element(
       "p",
@@ -76,7 +76,6 @@ export function startPage(
     ),
     door,
     hint("No account needed. The first visit registers four random names."),
-    element("a", { href: "/demo/?approval" }, "Or try an approval, down to its receipt"),
   );
   const named = element(
     "section",
@@ -90,9 +89,10 @@ export function startPage(
   return element("div", { class: "start" }, ...(wantsName ? [named, alone] : [alone, named]), hint(TRUST));
 }
 
-/** The four members that a demo is about to open. */
-export function seats(members: readonly { label: string; tag: string | undefined }[]): HTMLElement {
-  const items = members.map(({ label, tag = "guest" }, colour) => {
+/** The four members of the playground. */
+function seats(): HTMLElement {
+  const items = ROLES.map((role, colour) => {
+    const { label, tag = "guest" } = PARTS[role];
     return element(
       "li",
       {},

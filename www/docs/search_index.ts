@@ -33,8 +33,6 @@ const GUIDE_WORDS: readonly (readonly [RegExp, string])[] = [
   [/^(get(ting)? started|quickstart|tutorial|install(ation)?|set ?up)$/i, "quick start"],
   [/^(authentication|sign[ -]?in)$/i, "login"],
   [/^(oauth2?|oidc|sso|auth0|okta)$/i, "OpenID Connect"],
-  [/^(human[ -]in[ -]the[ -]loop|hitl)$/i, "ask for an approval"],
-  [/^(multiple|several) approvers$/i, "team"],
   [/^audit (log|trail)$/i, "prove what was said"],
   [/^(encryption|end[ -]to[ -]end|e2ee)$/i, "can the server read it"],
   [/^notifications?$/i, "notify a person"],

@@ -1,15 +1,8 @@
-// Takes the pictures of the README and the guides again, in light and in dark. Those of a chat come from the demo, and those of an
-// approval from a new app of `conclave init`:
-//
-//   cargo xtask build && node www/home/make_pictures.mjs chat
-//   cargo xtask release --for-tests && node www/home/make_pictures.mjs approval
+// Takes the README's pictures again from the demo, in light and in dark. Run `cargo xtask build` first.
 
-import assert from "node:assert/strict";
 import fs from "node:fs";
-import { ApprovalApp } from "../../tests/support/approval_app.mjs";
 import { AgentWindow, launch } from "../../tests/support/browser.mjs";
 import { Deployment } from "../../tests/support/deployment.mjs";
-import { serving, UserMachine } from "../../tests/support/release.mjs";
 
 /** A phone's width, so that a phone shows the pictures' text at its own size. Twice the pixels, for sharp screens. */
 const WINDOW = { viewport: { width: 360, height: 1400 }, deviceScaleFactor: 2, locale: "en-GB" };
@@ -75,29 +68,5 @@ async function takeChat(browser) {
   }
 }
 
-async function takeApproval(browser) {
-  const machine = new UserMachine();
-  try {
-    await machine.initStarter("approvals");
-    const app = new ApprovalApp(
-      browser,
-      await serving(machine.shell("npx wrangler dev --ip 127.0.0.1 --port 0 --inspector-port 0")),
-    );
-    const page = await app.signIn(await app.newDevice(WINDOW));
-    await app.ask(page.context());
-    await page.getByRole("button", { name: "Approve" }).click({ trial: true });
-    await takePicture("apps/approvals/docs/approval", page.getByRole("button", { name: "Start a purchase" }));
-    await app.approve(page);
-    await app.showsApproved(page);
-    const report = await app.check(await app.newDevice(WINDOW), await app.saveEvidence(page, machine.folder));
-    assert.equal(await report.getByTestId("verdict").getAttribute("data-verdict"), "verified");
-    await takePicture("apps/approvals/docs/receipt", report.getByTestId("verdict"));
-  } finally {
-    await machine.stop();
-  }
-}
-
-const take = { chat: takeChat, approval: takeApproval }[process.argv[2]];
-assert.ok(take, "say which pictures to take: chat or approval");
 const browser = await launch();
-await take(browser).finally(() => browser.close());
+await takeChat(browser).finally(() => browser.close());

@@ -1,4 +1,4 @@
-/** Unpacks the files that the build puts into the page: the verifier's module and the samples. */
+/** Unpacks the files that the build puts into the page: the verifier's module and the sample. */
 import { byId } from "../shared/dom.js";
 
 function unpack(id: string): Response {
@@ -12,15 +12,13 @@ export function verifierModule(): Promise<ArrayBuffer> {
   return (module ??= unpack("packed-wasm").arrayBuffer());
 }
 
-async function sample(id: string, name: string, change = (text: string) => text): Promise<File> {
-  return new File([change(await unpack(id).text())], name);
+async function sample(name: string, change = (text: string) => text): Promise<File> {
+  return new File([change(await unpack("packed-sample").text())], name);
 }
 
-/** A real receipt and a real export of scripted agents, and two forgeries of the export. The scripts beside this file write the real ones. */
+/** A real export of scripted agents, and two forgeries of it. `make_sample.mjs` writes the real one. */
 export const SAMPLES: Record<string, () => Promise<File>> = {
-  receipt: () => sample("packed-receipt", "sample-receipt.json"),
-  conversation: () => sample("packed-sample", "sample.jsonl"),
-  changed: () => sample("packed-sample", "sample-changed.jsonl", (text) => text.replace("4,800", "3,800")),
-  cut: () =>
-    sample("packed-sample", "sample-cut.jsonl", (text) => text.slice(0, text.lastIndexOf('{"actionCertifiedRecord"'))),
+  conversation: () => sample("sample.jsonl"),
+  changed: () => sample("sample-changed.jsonl", (text) => text.replace("4,800", "3,800")),
+  cut: () => sample("sample-cut.jsonl", (text) => text.slice(0, text.lastIndexOf('{"actionCertifiedRecord"'))),
 };

@@ -1,12 +1,10 @@
-/** The page that checks an exported history or a receipt. It takes a file, its attached files, a key and perhaps a second export. Start at `check`. */
-import { checkFile, isReceipt, type ReceiptReport } from "@conclave/approvals/verify";
+/** The page that checks an exported history. It takes a file, its attached files, a key and perhaps a second export. Start at `check`. */
 import { checkExport, ConclaveError, type Report } from "@conclave/client/verify";
 import { byId } from "../shared/dom.js";
 import { compare } from "./comparison.js";
 import { SAMPLES, verifierModule } from "./embedded.js";
 import { postsView } from "./posts.js";
-import { quotationsView } from "./receipt.js";
-import { comparedPostsView, comparisonView, type TwoExports } from "./two_files.js";
+import { type CheckedExport, comparedPostsView, comparisonView, type TwoExports } from "./two_files.js";
 import { detailsView, findingsView, isServerChecked, limitsView, verdictView } from "./views.js";
 
 const picker = byId("file") as HTMLInputElement;
@@ -46,17 +44,16 @@ async function check(inputs: Inputs): Promise<void> {
   try {
     if (!isSecureContext) throw new Error("open this page over HTTPS, or save it and open the saved copy");
     const wasm = await verifierModule();
-    const optionsFor = ({ size }: File) => {
-      const onProgress = ({ bytes }: { bytes: number }): void => void (progress.value = bytes / size);
-      return { key: key || undefined, files: attached, wasm, signal, onProgress };
+    const checkOne = async (one: File): Promise<CheckedExport> => {
+      const onProgress = ({ bytes }: { bytes: number }): void => void (progress.value = bytes / one.size);
+      const report = await checkExport(one, { key: key || undefined, files: attached, wasm, signal, onProgress });
+      return { file: one, report };
     };
-    const checked = async (one: File) => ({ file: one, report: await checkExport(one, optionsFor(one)) });
-    const result = other
-      ? ([await checked(file), await checked(other)] as const)
-      : await checkFile(file, optionsFor(file));
+    const first = await checkOne(file);
+    const second = other && (await checkOne(other));
     signal.throwIfAborted();
     reset();
-    const { files } = "verdict" in result ? showOne(file, result) : showTwo(result);
+    const { files } = second ? showTwo([first, second]) : showOne(first);
     shown = { ...inputs, matched: attached.filter((_, index) => files.some(({ supplied }) => supplied === index)) };
   } catch (error) {
     if (signal.aborted) return;
@@ -67,9 +64,8 @@ async function check(inputs: Inputs): Promise<void> {
 }
 
 /** Returns the report. */
-function showOne(file: File, report: Report | ReceiptReport): Report | ReceiptReport {
-  const quoted = "quotations" in report ? quotationsView(report) : postsView(report);
-  show(file, report, [verdictView(file, report), ...quoted], findingsView(report));
+function showOne({ file, report }: CheckedExport): Report {
+  show(file, report, [verdictView(file, report), ...postsView(report)], findingsView(report));
   return report;
 }
 
@@ -88,7 +84,7 @@ function showTwo(both: TwoExports): Report {
 /** The first element of `outcome` gets the focus. */
 function show(
   file: File,
-  report: Report | ReceiptReport,
+  report: Report,
   outcome: readonly [HTMLElement, ...HTMLElement[]],
   findings: readonly HTMLElement[],
 ): void {
@@ -124,23 +120,17 @@ function showError(error: unknown): void {
   byId("error").textContent = `The file was not checked: ${error instanceof Error ? error.message : String(error)}`;
 }
 
-/** Returns the conversations and receipts among the files. An app may give a receipt any name, so its first line decides. */
-async function evidenceIn(files: readonly File[]): Promise<File[]> {
-  const isEvidence = (file: File) => file.name.toLowerCase().endsWith(".jsonl") || isReceipt(file).catch(console.warn);
-  const found = await Promise.all(files.map(isEvidence));
-  return files.filter((_, index) => found[index]);
-}
+const isExport = ({ name }: File): boolean => name.toLowerCase().endsWith(".jsonl");
 
-/** Checks a receipt, a conversation or two conversations, with any files that came with them. */
-async function takeFiles(files: readonly File[]): Promise<void> {
+/** Checks one or two exports, with any files that came with them. A single file may have any name. */
+function takeFiles(files: readonly File[]): void {
   if (files.length === 0) return;
-  const evidence = files.length > 1 ? await evidenceIn(files) : files;
-  const [file, other] = evidence;
-  const isPair = evidence.length === 2 && !(await Promise.all(evidence.map(isReceipt))).includes(true);
-  if (file === undefined || (other !== undefined && !isPair)) {
+  const exports = files.length > 1 ? files.filter(isExport) : files;
+  const [file, other] = exports;
+  if (file === undefined || exports.length > 2) {
     reset();
-    showError("choose one receipt, or one or two conversations whose names end in .jsonl, and any attached files.");
-  } else await check({ file, other, attached: files.filter((one) => !evidence.includes(one)) });
+    showError("choose one or two conversations whose names end in .jsonl, and any attached files.");
+  } else void check({ file, other, attached: files.filter((one) => !exports.includes(one)) });
 }
 
 function takeOther([other]: readonly File[]): void {
@@ -152,9 +142,10 @@ function takeAttached(files: readonly File[]): void {
   if (shown !== undefined && files.length > 0) void check({ ...shown, attached: [...shown.matched, ...files] });
 }
 
-async function takeDropped(files: readonly File[]): Promise<void> {
+function takeDropped(files: readonly File[]): void {
   const asksForFiles = !byId("report").hidden && !byId("attached").hidden;
-  await (asksForFiles && (await evidenceIn(files)).length === 0 ? takeAttached : takeFiles)(files);
+  if (asksForFiles && !files.some(isExport)) takeAttached(files);
+  else takeFiles(files);
 }
 
 for (const [button, input, take] of [
@@ -164,7 +155,7 @@ for (const [button, input, take] of [
 ] as const) {
   byId(button).addEventListener("click", () => input.click());
   input.addEventListener("change", () => {
-    void take(Array.from(input.files ?? []));
+    take(Array.from(input.files ?? []));
     // Otherwise choosing the same file again is no change.
     input.value = "";
   });
@@ -174,7 +165,7 @@ for (const type of ["dragover", "dragleave", "drop"] as const) {
     if (!event.dataTransfer?.types.includes("Files")) return;
     event.preventDefault();
     document.body.classList.toggle("dragging", type === "dragover");
-    if (type === "drop") void takeDropped(Array.from(event.dataTransfer.files));
+    if (type === "drop") takeDropped(Array.from(event.dataTransfer.files));
   });
 }
 for (const [name, make] of Object.entries(SAMPLES)) {

@@ -1,16 +1,13 @@
-/** Lays out a report. Its sentences come from `checkFile`. */
-import type { ReceiptReport } from "@conclave/approvals/verify";
+/** Lays out a report. Its sentences come from `checkExport`. */
 import { markHidden, type Report, timeText } from "@conclave/client/verify";
 import { byId, element } from "../shared/dom.js";
 
 const MARKS = { full: "✓", partial: "!", none: "?" };
 
-/** At a glance, green would say "approved". So the valid receipt of any other outcome has no colour. */
-const TONES: Record<ReceiptReport["verdict"], string> = {
+const TONES: Record<Report["verdict"], string> = {
   verified: "full",
   partial: "partial",
   intact: "none",
-  unapproved: "conditional",
   "wrong-file": "bad",
   failed: "bad",
 };
@@ -19,7 +16,7 @@ const TONES: Record<ReceiptReport["verdict"], string> = {
 export const untrusted = (text: string): HTMLElement => element("bdi", {}, markHidden(text));
 
 /** Whether the file is from the server whose key the reader gave. The verdict does not tell, because a wrong attached file comes first. */
-export const isServerChecked = ({ findings }: Report | ReceiptReport): boolean =>
+export const isServerChecked = ({ findings }: Report): boolean =>
   findings.some(({ topic, support }) => topic === "server" && support === "full");
 
 const ADVICE = "Ask the sender for the original file, or ask another member to export the conversation.";
@@ -30,7 +27,7 @@ function folded(id: string, title: string, ...contents: (HTMLElement | null)[]):
   return element("details", { id }, element("summary", {}, element("h2", {}, title)), ...contents);
 }
 
-export function verdictView(file: File, report: Report | ReceiptReport): HTMLElement {
+export function verdictView(file: File, report: Report): HTMLElement {
   const { verdict, headline, summary, remarks, findings, result } = report;
   const tone = report.needsKey ? "none" : TONES[verdict];
   const compare = element("button", { type: "button", class: "primary" }, "Compare the fingerprint");
@@ -63,7 +60,7 @@ export function verdictView(file: File, report: Report | ReceiptReport): HTMLEle
 }
 
 /** A forger with a server of their own can make an `intact` file. So nothing is green until the fingerprint matches. */
-export function findingsView({ findings }: Report | ReceiptReport): HTMLElement[] {
+export function findingsView({ findings }: Report): HTMLElement[] {
   const isConditional = findings.some(({ topic, support }) => topic === "server" && support !== "full");
   const rows = findings.map(({ topic, support, question, answer, details }) =>
     element(
@@ -83,19 +80,18 @@ export function findingsView({ findings }: Report | ReceiptReport): HTMLElement[
   return rows.length === 0 ? [] : [folded("findings", "What was checked", condition, ...rows)];
 }
 
-export function limitsView({ limits }: Report | ReceiptReport): HTMLElement[] {
+export function limitsView({ limits }: Report): HTMLElement[] {
   const list = element("ul", {}, ...limits.map((limit) => element("li", {}, limit)));
   return limits.length === 0 ? [] : [folded("limits", "What this file does not prove", list)];
 }
 
 /** The fingerprint is here, far from the field for it: copying it from the file into the field would prove nothing. */
-export function detailsView(file: File, report: Report | ReceiptReport): HTMLElement {
+export function detailsView(file: File, report: Report): HTMLElement {
   const { result, fingerprint, technical } = report;
   const code = (text: string | undefined) => text && element("code", {}, text);
   const rows = Object.entries({
     File: untrusted(`${file.name}, ${file.size.toLocaleString("en")} bytes`),
     "Server fingerprint": code(fingerprint),
-    Approval: code("approval" in report ? report.approval?.id : undefined),
     Conversation: code(result?.conversationId),
     "Last valid message": code(result?.head),
     "Technical reason": code(technical),

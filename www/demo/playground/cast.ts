@@ -1,7 +1,5 @@
-/** Names the four members of this browser's playground. */
+/** Names the four members of this browser's playground. A registration is permanent and rate-limited, so the names are used again. */
 import type { AgentAddress, GroupAddress } from "@conclave/client";
-
-import { DrawnNames } from "../drawn_names.js";
 
 /** The registered names say who is no person, because other windows and exported files show only those. */
 export const PARTS = {
@@ -14,16 +12,39 @@ export const PARTS = {
 export type Role = keyof typeof PARTS;
 export const ROLES = Object.keys(PARTS) as readonly Role[];
 
-const names = new DrawnNames("conclave-playground");
+const STORAGE_KEY = "conclave-playground";
+const LETTERS = "abcdefghijkmnpqrstuvwxyz23456789";
 
-export const hasCast = (): boolean => names.exist();
-export const drawCast = (): void => names.draw();
-export const nameFor = (role: Role): string => names.of(PARTS[role].prefix);
+/** The random end that the four names share. */
+let suffix = storedSuffix();
+
+function storedSuffix(): string | undefined {
+  try {
+    return localStorage.getItem(STORAGE_KEY)?.match(/^[a-z0-9]{6}$/)?.[0];
+  } catch {
+    // Expected: the browser blocks storage. Opening an agent reports that.
+    return undefined;
+  }
+}
+
+/** Whether this browser has names. Another window may have drawn them since this page loaded. */
+export function hasCast(): boolean {
+  suffix = storedSuffix();
+  return suffix !== undefined;
+}
+
+/** Draws and stores new names. */
+export function drawCast(): void {
+  suffix = Array.from(crypto.getRandomValues(new Uint8Array(6)), (byte) => LETTERS[byte % LETTERS.length]).join("");
+  localStorage.setItem(STORAGE_KEY, suffix);
+}
+
+export const nameFor = (role: Role): string => `${PARTS[role].prefix}-${suffix}`;
 export const addressFor = (role: Role): AgentAddress => `agent:${nameFor(role)}`;
 export const storeFor = (role: Role): string => `conclave playground ${nameFor(role)}`;
 export const roomAddress = (): GroupAddress => `group:${ROLES.map(nameFor).sort().join(",")}`;
 
 /** The role of a name in this browser's own playground. */
 export function roleOf(name: string): Role | undefined {
-  return ROLES.find((role) => names.is(name, PARTS[role].prefix));
+  return suffix === undefined ? undefined : ROLES.find((role) => name === nameFor(role));
 }

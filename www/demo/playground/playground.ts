@@ -6,11 +6,13 @@ import { type Address, ConclaveError, Endpoint, type Message, type RefusalEvent,
 
 import { deployment } from "../access.js";
 import { showFailure } from "../alert.js";
-import { isNameLost } from "../drawn_names.js";
 import { warnUnlessClosed } from "../log.js";
 import { addressFor, drawCast, hasCast, nameFor, type Role, ROLES, roomAddress, storeFor } from "./cast.js";
 import { answer, FIRST_POST } from "./scripts.js";
 import type { Link } from "./worker.js";
+
+/** After these errors the stored names are of no use: the browser or the server has lost its data, or the agent has moved. */
+const LOST_NAMES = ["name-taken", "registry-untrusted", "agent-lost", "moved"];
 
 /** How long to wait for the page before a reload to release the playground. */
 const LOCK_WAIT_MS = 3_000;
@@ -51,7 +53,7 @@ export class Playground {
       return { playground, guest };
     } catch (failure) {
       await close();
-      if (!(mayRename && isNameLost(failure))) throw failure;
+      if (!(mayRename && failure instanceof ConclaveError && LOST_NAMES.includes(failure.code))) throw failure;
       drawCast();
       return Playground.open(false);
     }
