@@ -6,12 +6,13 @@ import fs from "node:fs";
 import net from "node:net";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
-import { ApprovalApp } from "../support/approval_app.mjs";
 import { launch } from "../support/browser.mjs";
+import { press, send, showsCertified } from "../support/chat_page.mjs";
 import { listen } from "../support/listen.mjs";
 import { root, tool } from "../support/project.mjs";
 import { Relay } from "../support/relay.mjs";
 import { UserMachine, finished, ready, serving } from "../support/release.mjs";
+import { StarterApp } from "../support/starter_app.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
 
 const EXAMPLES = path.join(root, "examples/logins");
@@ -37,8 +38,14 @@ async function freeOrigin() {
   return origin;
 }
 
-const press = (page, name) => page.getByRole("button", { name }).click();
 const shows = (page, status) => page.getByRole("status").filter({ hasText: status }).first().waitFor();
+
+/** Writes several words to the assistant. Waits for its answer, which shows that the post has arrived. */
+async function talk(page, text) {
+  await press(page, "Write to the assistant");
+  await send(page, text);
+  await showsCertified(page, `your ${text.split(" ").length} words`);
+}
 
 let browser;
 before(async () => (browser = await launch()));
@@ -50,7 +57,7 @@ class Starter {
 
   async create(example) {
     const { user } = this;
-    await user.initStarter("approvals");
+    await user.initStarter();
     for (const name of PINNED) {
       const link = user.file(`node_modules/${name}`);
       fs.mkdirSync(path.dirname(link), { recursive: true });
@@ -61,7 +68,7 @@ class Starter {
     this.direct = await freeOrigin();
     this.relay = await Relay.start(this.direct);
     this.relay.tripMs = TRIP_MS;
-    this.app = new ApprovalApp(browser, this.relay.url);
+    this.app = new StarterApp(browser, this.relay.url);
   }
 
   edit(name, from, to) {
@@ -90,15 +97,6 @@ class Starter {
     const flags = `--ip 127.0.0.1 --port ${new URL(this.direct).port} --inspector-port 0`;
     await serving(this.user.shell(`node_modules/.bin/wrangler dev ${flags}`));
     this.device = await this.app.newDevice();
-  }
-
-  /** The agent asks, and the person approves on `page`. Waits for the agent's answer, which shows that the decision has arrived. */
-  async approveOn(page, headers = {}) {
-    const answers = page.getByText("I have ordered the chairs");
-    const earlier = await answers.count();
-    assert.ok((await this.device.request.post("/api/orders", { headers })).ok());
-    await this.app.approve(page);
-    await answers.nth(earlier).waitFor();
   }
 
   async stop() {
@@ -141,7 +139,7 @@ describe("the starter with a cookie that holds the user and its own expiry", () 
     await renewal;
   }
 
-  test("a person approves after the cookie with which the page connected has expired", () =>
+  test("a person posts after the cookie with which the page connected has expired", () =>
     signedInAs(DANA, async () => {
       page = await starter.app.open(starter.device);
       await starter.app.isReady(page);
@@ -149,20 +147,20 @@ describe("the starter with a cookie that holds the user and its own expiry", () 
       const me = async () =>
         (await fetch(`${starter.direct}/api/me`, { headers: { cookie: `${name}=${value}` } })).json();
       await until("that cookie to expire", async () => (await me()) === null, SOON_MS, 500);
-      await starter.approveOn(page);
+      await talk(page, "Dana is still here");
     }));
 
-  test("a tab ends when another user has signed in, and approves nothing with the cookie that is still valid", async () => {
+  test("a tab ends when another user has signed in, and posts nothing with the cookie that is still valid", async () => {
     await signedInAs(DANA, async () => {
       await page.reload();
       await starter.app.isReady(page);
-      await starter.app.ask(starter.device);
-      await page.getByRole("button", { name: /^approve$/i }).click({ trial: true });
+      await showsCertified(page, "Dana is still here");
+      await page.getByRole("textbox", { name: "Message" }).fill("Erin writes as Dana");
       // Nothing is on its way that would notice the other user before the click.
       await starter.relay.idle();
     });
     await signedInAs(ERIN, async () => {
-      await Promise.race([starter.app.approve(page), shows(page, "failed")]);
+      await Promise.race([press(page, "Send"), shows(page, "failed")]);
       await shows(page, "failed");
       await page.getByText("Your login is no longer accepted").first().waitFor();
     });
@@ -192,12 +190,12 @@ describe("the starter with Better Auth", () => {
 
   test("has the right types", () => starter.checkTypes());
 
-  test("a person approves after the session's first lifetime", async () => {
+  test("a person posts after the session's first lifetime", async () => {
     page = await starter.app.open(starter.device);
     await enter(page, DANA, "Create an account");
     const [{ expires }] = await starter.device.cookies();
     await until("the first expiry", () => Date.now() > expires * 1_000, SOON_MS, 500);
-    await starter.approveOn(page);
+    await talk(page, "Dana is still here");
   });
 
   test("a sign-out on a second tab empties the first, and the next user has a device without the old history", async () => {
@@ -205,8 +203,8 @@ describe("the starter with Better Auth", () => {
     await press(second, "Sign out");
     await page.getByLabel("Password").waitFor();
     await enter(second, ERIN, "Create an account");
-    assert.equal(await second.getByText("I have ordered the chairs").count(), 0);
-    await starter.approveOn(second);
+    await talk(second, "Erin is new");
+    assert.equal(await second.getByText("Dana is still here").count(), 0);
   });
 });
 
@@ -222,6 +220,12 @@ describe("the starter with oidc-provider", () => {
     starter.edit("issuer.mjs", /TOKEN_SECONDS = .*;/, `TOKEN_SECONDS = ${LIFETIME_SECONDS};`);
     starter.edit("worker/index.ts", ", { authenticate })", ")");
     starter.edit("vite.config.ts", "default-src 'self';", `default-src 'self'; connect-src 'self' ${issuer};`);
+    starter.edit("src/NewConversation.tsx", /^/, 'import { accessToken } from "./login.ts";\n');
+    starter.edit(
+      "src/NewConversation.tsx",
+      '"POST"',
+      '$&, headers: { authorization: "Bearer " + (await accessToken()) }',
+    );
     starter.user.write(".env", `VITE_ISSUER=${issuer}`);
     await ready(starter.user.spawn([process.execPath, "issuer.mjs", issuer, starter.app.origin]));
     await starter.serve();
@@ -246,7 +250,7 @@ describe("the starter with oidc-provider", () => {
 
   test("has the right types", () => starter.checkTypes());
 
-  test("a person reconnects and approves after the first token has expired, under a key set without alg", async () => {
+  test("a person reconnects and posts after the first token has expired, under a key set without alg", async () => {
     const { keys } = await (await fetch(`${issuer}/jwks`)).json();
     assert.deepEqual([keys[0].kty, keys[0].alg], ["RSA", undefined]);
     page = await starter.app.open(starter.device);
@@ -259,7 +263,7 @@ describe("the starter with oidc-provider", () => {
     const expired = await authorization();
     starter.relay.closeConnections();
     await until("a new token", async () => (await authorization()).authorization !== expired.authorization);
-    await starter.approveOn(page, await authorization());
+    await talk(page, "Dana is still here");
   });
 
   test("a tab ends when another user has signed in on a second one", async () => {

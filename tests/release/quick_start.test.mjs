@@ -1,12 +1,11 @@
 // Follows docs/quick-start.md on a machine without Rust, and tests the chat that it makes. The commands, addresses and buttons come
 // from the page. Only the port differs, and a slow link is in front of it. There is one install, so each test continues where the one
-// before ended, and the other two templates take over the chat's packages.
+// before ended, and the plain template takes over the chat's packages.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { after, before, describe, test } from "node:test";
 import { assertAccessible, assertAccessibleInBothThemes } from "../support/accessibility.mjs";
-import { ApprovalApp, USER } from "../support/approval_app.mjs";
 import { launch } from "../support/browser.mjs";
 import { exportTo, press, send, showsCertified } from "../support/chat_page.mjs";
 import { NotifiedDevice } from "../support/notified_device.mjs";
@@ -24,23 +23,20 @@ import {
   serving,
 } from "../support/release.mjs";
 import { read } from "../support/samples.mjs";
+import { StarterApp, USER } from "../support/starter_app.mjs";
+import { until } from "../support/until.mjs";
 
-/** A quick start's code blocks by the name in their fence, as in `sh start`, its two addresses, and the buttons that it says to press. */
-function readGuide(page) {
-  const text = read(page);
-  const fences = [...text.matchAll(/^```\w+ ?(\S*)\n([^]*?)^```$/gm)];
-  const blocks = Object.fromEntries(fences.map(([, name, code]) => [name, code]));
-  const [init, ...start] = blocks.start.trim().split("\n");
-  const [home, verify] = text.match(/(?<=<http:\/\/127\.0\.0\.1:8787)[^>]+/g);
-  const presses = text.match(/(?<=(?:[Pp]ress|and then) \*\*)[^*]+/g);
-  return { blocks, init, start, home, verify, presses };
-}
+const GUIDE = read("docs/quick-start.md");
 
-const CHAT = readGuide("docs/quick-start.md");
-const APPROVALS = readGuide("apps/approvals/docs/quick-start.md");
+/** The guide's code blocks, by the name in their fence, as in `sh start`. */
+const BLOCKS = Object.fromEntries(
+  [...GUIDE.matchAll(/^```\w+ ?(\S*)\n([^]*?)^```$/gm)].map(([, name, code]) => [name, code]),
+);
+const [INIT, ...START] = BLOCKS.start.trim().split("\n");
+const [HOME_PATH, VERIFY_PATH] = GUIDE.match(/(?<=<http:\/\/127\.0\.0\.1:8787)[^>]+/g);
 
 const WRANGLER_DEV = "npx wrangler dev --ip 127.0.0.1 --port 0 --inspector-port 0";
-const PRIVATE_FILES = ["agent.db", "agent.db-wal", "history.jsonl", "receipt.json"];
+const PRIVATE_FILES = ["agent.db", "agent.db-wal", "history.jsonl"];
 const COOKIE = { cookie: `stand-in-user=${USER}` };
 const ANN = "ann@example.org";
 const PHONE = { viewport: { width: 390, height: 844 } };
@@ -56,17 +52,17 @@ describe("the quick start", () => {
   async function appBehindLink() {
     const link = Object.assign(await Relay.start(origin), { tripMs: 50 });
     links.push(link);
-    return new ApprovalApp(browser, link.url);
+    return new StarterApp(browser, link.url);
   }
 
   before(async () => {
     Object.assign(user.env, { WRANGLER_SEND_METRICS: "false", CLOUDFLARE_CF_FETCH_ENABLED: "false", NO_COLOR: "1" });
     fs.cpSync(RELEASE, user.file("packages"), { recursive: true });
-    await finished(user.install(CHAT.init));
+    await finished(user.install(INIT));
   });
   // A hook of its own, so that the install does not use up its time limit.
   before(async () => {
-    server = user.shell(`${CHAT.start.join("\n")} -- --port 0`);
+    server = user.shell(`${START.join("\n")} -- --port 0`);
     origin = await serving(server);
     user.folder = user.file("my-app");
     browser = await launch();
@@ -91,11 +87,10 @@ describe("the quick start", () => {
   /** Vite loads the Worker at its first request. On a busy machine, that takes longer than a page waits for an answer. */
   const loadWorker = () => fetch(`${app.backend}/verify/`);
 
-  /** Stops the server, and continues in a new app. It takes over the packages, so it must need no others but `added`. */
-  async function moveToApp(template, ...added) {
+  /** Stops the server, and continues in a new app. It takes over the packages, so it must need no others. */
+  async function moveToApp(template) {
     await user.run(0, "init", template, "--template", template, "--from", RELEASE, "--no-install");
     const [next, installed] = [`${template}/`, ""].map((folder) => JSON.parse(user.read(`${folder}package.json`)));
-    for (const name of added) delete next.dependencies[name];
     assert.partialDeepStrictEqual(installed, {
       dependencies: next.dependencies,
       devDependencies: next.devDependencies,
@@ -103,7 +98,6 @@ describe("the quick start", () => {
     await pressCtrlC(server);
     fs.renameSync(user.file("node_modules"), user.file(`${template}/node_modules`));
     user.folder = user.file(template);
-    user.unpack(...added);
   }
 
   test("the first start prints no warning", () => {
@@ -118,17 +112,15 @@ describe("the quick start", () => {
   });
 
   test("the page has no commands or buttons but those that these tests use", () => {
-    const commandsOf = ({ blocks }) => Object.keys(blocks).filter((name) => !name.includes("/"));
-    assert.deepEqual(commandsOf(CHAT), ["start", "test", "backend"]);
-    assert.deepEqual(commandsOf(APPROVALS), ["start", "check", "test"]);
+    const commands = Object.keys(BLOCKS).filter((name) => !name.includes("/"));
+    assert.deepEqual(commands, ["start", "test", "backend"]);
     const used = ["Sign in", "Write to the assistant", "Send", "Write", "Accept", "Export", "Save the file"];
-    assert.deepEqual(CHAT.presses, used);
+    assert.deepEqual(GUIDE.match(/(?<=(?:[Pp]ress|and then) \*\*)[^*]+/g), used);
   });
 
-  test("one person alone sees a certified post and its answer, without Rust and without the approvals", async () => {
+  test("one person alone sees a certified post and its answer, without Rust", async () => {
     await finished(user.shell("! command -v cargo && ! command -v rustc"));
-    assert.ok(!fs.existsSync(user.file("node_modules/@conclave/approvals")));
-    dana = await app.open(await app.newDevice(), CHAT.home);
+    dana = await app.open(await app.newDevice(), HOME_PATH);
     await assertAccessibleInBothThemes(dana);
     await press(dana, "Sign in");
     await press(dana, "Write to the assistant");
@@ -168,7 +160,7 @@ describe("the quick start", () => {
     await exportTo(dana, file);
     const [own] = await Promise.all([dana.context().waitForEvent("page"), press(dana, "Check it")]);
     await own.getByText("Lunch is on me").first().waitFor();
-    assert.equal(new URL(own.url()).pathname, CHAT.verify);
+    assert.equal(new URL(own.url()).pathname, VERIFY_PATH);
     await own.close();
     const report = await app.check(await app.newDevice(), [file]);
     assert.equal(await report.getByTestId("verdict").getAttribute("data-verdict"), "verified");
@@ -197,13 +189,20 @@ describe("the quick start", () => {
     await lineOf(dana, ANN).waitFor();
   });
 
-  test("a second device says why the first one's chat is not there, and retires the first", async () => {
+  test("a second device says why the first one's chat is not there, shows the same safety number, and retires the first", async () => {
     const why = "Its conversations are not here";
     assert.equal(await dana.getByText(why).count(), 0);
     const phone = await app.signIn(await app.newDevice(PHONE));
     await phone.getByText(why).waitFor();
     await assertAccessibleInBothThemes(phone);
     assert.equal(await phone.locator(".conclave-line").count(), 0);
+    await press(phone, "Write to the assistant");
+    await send(phone, "From my new phone");
+    await showsCertified(phone, "your 4 words");
+    assert.equal(await phone.getByText("Is anybody there?").count(), 0);
+    await press(phone, "← Conversations");
+    await dana.reload();
+    await dana.getByText(await phone.getByText(/Safety number: \d/).innerText()).waitFor();
     assert.deepEqual(app.errors, []);
 
     phone.once("dialog", (dialog) => dialog.accept());
@@ -215,6 +214,18 @@ describe("the quick start", () => {
     await ann.getByText(`because ${USER} can no longer sign`).waitFor();
     await press(ann, "← Conversations");
     await lineOf(ann, USER).getByText("Ended").waitFor();
+  });
+
+  test("a person who has cleared the site's data signs in again, and writes from a new device", async () => {
+    const device = ann.context();
+    await ann.goto("about:blank");
+    const session = await device.newCDPSession(ann);
+    await session.send("Storage.clearDataForOrigin", { origin: app.origin, storageTypes: "all" });
+    ann = await app.signIn(device, ANN);
+    await ann.getByText("Its conversations are not here").waitFor();
+    await press(ann, "Write to the assistant");
+    await send(ann, "Hello again");
+    await showsCertified(ann, "your 2 words");
   });
 
   test("with plain wrangler dev, a person without an open tab is notified, and the notification leads to the post", async (t) => {
@@ -242,11 +253,20 @@ describe("the quick start", () => {
     await back.getByRole("button", { name: "Notify me on this device" }).waitFor();
   });
 
-  test("the operator's command finds the assistant, with the token that init has made", async () => {
+  test("the operator's command finds the assistant with the token that init has made, and keeps that on this machine", async () => {
     assert.match(await user.run(0, "operate", "status", "--url", `${origin}/conclave`), /^Agent +works$/m);
+    const devices = await user.run(0, "operate", "devices", "user:nobody", "--url", `${origin}/conclave`);
+    assert.match(devices, /^user:nobody has no device/);
+    assert.match(await user.run(1, "operate", "status", "--url", "https://example.org"), /no token for https:/);
   });
 
   const startAssistant = async (headers) => (await request(app.origin, "/api/assistant", { headers })).status;
+
+  test("Cloudflare's limits are counted under wrangler", async () => {
+    await limits.take();
+    await send(ann, "One more post");
+    await until("a written row", async () => (await limits.take()).rowsWritten > 0);
+  });
 
   test("the built page runs no injected script, and neither another site nor a stranger can wake the assistant", async () => {
     await assert.rejects(ann.addScriptTag({ content: "window.injected = true" }), /Content Security Policy/);
@@ -264,7 +284,7 @@ describe("the quick start", () => {
   });
 
   test("the app's own test passes", async () => {
-    assert.match(await finished(user.shell(CHAT.blocks.test)), /pass 1$/m);
+    assert.match(await finished(user.shell(BLOCKS.test)), /pass 1$/m);
   });
 
   // Cloudflare starts a Worker before it accepts the upload. A deploy sends no `.dev.vars`.
@@ -279,41 +299,9 @@ describe("the quick start", () => {
   });
 
   test("the backend also runs alone", async () => {
-    server = user.shell(CHAT.blocks.backend);
+    server = user.shell(BLOCKS.backend);
     assert.ok((await fetch(`${await ready(server)}/demo/`)).ok);
     assert.match(server.stderr, /Native gRPC +on the same port/);
-  });
-
-  test("the commands and buttons of the approvals' quick start lead to a receipt, which the command checks", async () => {
-    assert.deepEqual([APPROVALS.init, APPROVALS.start], [`${CHAT.init} --template approvals`, CHAT.start]);
-    await moveToApp("approvals", "@conclave/approvals");
-    await restart("npm run dev -- --port 0");
-    await loadWorker();
-    const page = await app.open(await app.newDevice(), APPROVALS.home);
-    const saved = { "quote.pdf": "quote.pdf", "Save the receipt": "receipt.json" };
-    for (const label of APPROVALS.presses) {
-      const button = page.getByRole("button", { name: label }).first();
-      if (label === "Approve") {
-        // The buttons change their colours when they become ready, which must not happen during the check.
-        await button.click({ trial: true });
-        await assertAccessibleInBothThemes(page);
-      }
-      const [download] = await Promise.all([label in saved && page.waitForEvent("download"), button.click()]);
-      if (download) await download.saveAs(user.file(saved[label]));
-    }
-    assert.ok((await finished(user.shell(APPROVALS.blocks.check), 4)).includes(`${USER} approved`));
-    assert.equal(await page.getByRole("link", { name: "Check a receipt" }).getAttribute("href"), APPROVALS.verify);
-
-    await showsCertified(page, "I have ordered the chairs");
-    await send(page, "Do you sell tables?");
-    await showsCertified(page, "all I can buy is chairs");
-    assert.deepEqual(app.errors, []);
-  });
-
-  test("the approval app's own test passes", async () => {
-    for (const context of browser.contexts()) await context.close();
-    await pressCtrlC(server);
-    assert.match(await finished(user.shell(APPROVALS.blocks.test)), /pass 1$/m);
   });
 
   test("the plain template gives two windows that talk, and a link from elsewhere registers no name", async () => {

@@ -8,7 +8,6 @@ import path from "node:path";
 import { text } from "node:stream/consumers";
 import { after, before, test } from "node:test";
 import { pathToFileURL } from "node:url";
-import { approvals } from "../../target/approvals-package/dist/index.js";
 import { conversation } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { listen } from "../support/listen.mjs";
@@ -20,6 +19,7 @@ import { until } from "../support/until.mjs";
 const [, HIDE_HEADERS] = /`(dataCollection: .*?)`/.exec(fs.readFileSync(path.join(root, "docs/own-worker.md"), "utf8"));
 
 const WORKER = `
+import { conversation } from "@conclave/client/app";
 import * as Sentry from "@sentry/cloudflare";
 import * as starter from "./index.ts";
 
@@ -30,13 +30,19 @@ export const ConclaveEntrypoint = Sentry.withSentry(options, starter.ConclaveEnt
 export const ConclaveRegistry = wrap(starter.ConclaveRegistry);
 export const ConclaveSequencer = wrap(starter.ConclaveSequencer);
 export const ConclaveShard = wrap(starter.ConclaveShard);
-export const Shop = wrap(
-  class extends starter.Shop {
+export const Assistant = wrap(
+  class extends starter.Assistant {
+    async onMessage(message) {
+      const files = [new File(["Oak & Iron"], "quote.txt")];
+      await this.use((endpoint) => conversation(endpoint, message.address).send("The price of chairs", { files }));
+      return super.onMessage(message);
+    }
+
     // Does what Vite's plugin does after a save. Returns whether the first instance's endpoint had closed when the second's opened.
     async reload() {
       let hasClosed = false;
       await this.use((endpoint) => void endpoint.closed.then(() => (hasClosed = true)));
-      return new Shop(Object.getPrototypeOf(this.ctx), this.env).use(() => hasClosed);
+      return new Assistant(Object.getPrototypeOf(this.ctx), this.env).use(() => hasClosed);
     }
   },
 );
@@ -44,7 +50,7 @@ export const Shop = wrap(
 export default Sentry.withSentry(options, {
   async fetch(request, env, ctx) {
     if (request.url.endsWith("/api/bucket")) return Response.json((await env.ConclaveArchive.list()).objects.length);
-    if (request.url.endsWith("/api/reload")) return Response.json(await env.Shop.getByName("reloaded").reload());
+    if (request.url.endsWith("/api/reload")) return Response.json(await env.Assistant.getByName("reloaded").reload());
     return starter.default.fetch(request, env, ctx);
   },
 });`;
@@ -61,7 +67,7 @@ const collector = http.createServer((request, response) =>
 let app;
 
 before(async () => {
-  await user.initStarter("approvals");
+  await user.initStarter();
   fs.symlinkSync(path.join(root, "tests/logins/node_modules/@sentry"), user.file("node_modules/@sentry"));
   user.write("worker/sentry.js", WORKER);
   const settings = JSON.parse(user.read("wrangler.jsonc").replace(/^ *\/\/.*$/gm, ""));
@@ -78,17 +84,17 @@ after(async () => {
   await user.stop();
 });
 
-test("the shop asks with a file from the bucket, and answers an approval; Sentry gets traces, without content or proofs", async () => {
+test("the assistant answers with a file from the bucket; Sentry gets traces, without content or proofs", async () => {
   const headers = { cookie: "stand-in-user=dana@example.org" };
   await using dana = await Endpoint.open({ url: app.url, store: ":memory:", headers });
-  assert.equal((await app.fetch("/api/orders", { method: "POST", headers })).status, 202);
-  const request = await approvals(dana, { from: ["agent:shop"] }).next();
-  assert.match(await (await request.files[0].blob()).text(), /^%PDF/);
+  const assistant = await (await app.fetch("/api/assistant", { method: "POST", headers })).json();
+  await dana.send(assistant, "I need chairs");
+  const { load } = conversation(dana, assistant);
+  await until("the answer", async () => (await load()).rows.some((row) => row.text.includes("your 3 words")));
+  const [file] = (await load()).rows.flatMap((row) => row.files);
+  assert.equal(await (await file.blob()).text(), "Oak & Iron");
   assert.equal(await (await app.fetch("/api/bucket")).json(), 1);
-  await request.approve();
-  const { load } = conversation(dana, "agent:shop");
-  await until("the answer", async () => (await load()).rows.some((row) => row.text.includes("I have ordered")));
-  await until("traces of the Worker and of an object", () => /api\/orders/.test(reports) && /SELECT /.test(reports));
+  await until("traces of the Worker and of an object", () => /api\/assistant/.test(reports) && /SELECT /.test(reports));
   await until("a trace with a hidden proof", () => reports.includes('conclave-agent":{"value":["[Filtered'));
   assert.doesNotMatch(reports, /chairs|Oak & Iron/);
   assert.doesNotMatch(reports, /conclave-(agent|upload)":\{"value":\["(?!\[Filtered)/);

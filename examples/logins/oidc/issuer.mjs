@@ -12,7 +12,7 @@ const provider = new Provider(issuer, {
   jwks: { keys: [privateKey.export({ format: "jwk" })] },
   clients: [
     {
-      client_id: "purchases",
+      client_id: "chat",
       token_endpoint_auth_method: "none",
       grant_types: ["authorization_code", "refresh_token"],
       redirect_uris: [`${app}/`],
@@ -27,7 +27,7 @@ const provider = new Provider(issuer, {
       useGrantedResource: () => true,
       getResourceServerInfo: () => ({
         scope: "openid",
-        audience: "purchases-api",
+        audience: "chat-api",
         accessTokenFormat: "jwt",
         accessTokenTTL: TOKEN_SECONDS,
       }),

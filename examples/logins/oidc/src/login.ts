@@ -5,7 +5,7 @@ import { UserManager, WebStorageStateStore } from "oidc-client-ts";
 
 const users = new UserManager({
   authority: import.meta.env.VITE_ISSUER,
-  client_id: "purchases",
+  client_id: "chat",
   redirect_uri: `${location.origin}/`,
   // All tabs share one device, so they must share one login.
   userStore: new WebStorageStateStore({ store: localStorage }),

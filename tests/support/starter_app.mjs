@@ -1,9 +1,7 @@
-// Uses the starter for approvals as people do, by roles and labels. Its login and its verify page are also those of the chat.
-// Start at `approveAfterLosingData`.
+// Uses the chat starter as people do, by roles and labels: its login and its verify page. chat_page.mjs has the chat itself.
 
 /** @import { Browser, BrowserContext, BrowserContextOptions, Page } from "playwright-core" */
 import assert from "node:assert/strict";
-import path from "node:path";
 import { watch } from "./browser.mjs";
 import { frame, parse, request } from "./raw.mjs";
 import { SOON_MS } from "./until.mjs";
@@ -14,7 +12,7 @@ export const USER = "dana@example.org";
 const control = (page, name) => page.getByRole("button", { name }).or(page.getByRole("link", { name })).first();
 
 /** A running starter app, and what a person can do on its page. */
-export class ApprovalApp {
+export class StarterApp {
   #browser;
   /** The errors of all its pages. @type {string[][]} */
   #said = [];
@@ -78,47 +76,7 @@ export class ApprovalApp {
   }
 
   /**
-   * Makes the agent ask the user who is signed in on `device`, without opening a tab.
-   * @param {BrowserContext} device
-   */
-  async ask(device) {
-    const response = await device.request.post("/api/orders");
-    assert.ok(response.ok(), await response.text());
-  }
-
-  /** @param {Page} page */
-  approve(page) {
-    return control(page, /^approve$/i).click();
-  }
-
-  /** @param {Page} page */
-  showsApproved(page) {
-    return page
-      .getByRole("status")
-      .filter({ hasText: /^approved/i })
-      .first()
-      .waitFor();
-  }
-
-  /**
-   * Saves the PDF and the receipt into `folder`, and returns their paths.
-   * @param {Page} page @param {string} folder
-   */
-  async saveEvidence(page, folder) {
-    const files = [];
-    for (const name of [/(save|download).* receipt|^receipt/i, /\.pdf/i]) {
-      // The app folds the details of a request that has ended.
-      for (const folded of await page.locator("article").first().locator("details:not([open]) > summary").all())
-        await folded.click();
-      const [download] = await Promise.all([page.waitForEvent("download"), control(page, name).click()]);
-      files.push(path.join(folder, download.suggestedFilename()));
-      await download.saveAs(files[files.length - 1]);
-    }
-    return files;
-  }
-
-  /**
-   * What the operator would publish: the Registry's key. It comes from the backend, not from the receipt.
+   * What the operator would publish: the Registry's key. It comes from the backend, not from the export.
    * @returns {Promise<string>}
    */
   async serverKey() {
@@ -161,43 +119,4 @@ export class ApprovalApp {
     await outsider.setOffline(false);
     return page;
   }
-}
-
-/**
- * What "Clear site data" does in the browser's settings.
- * @param {BrowserContext} device @param {string} origin
- */
-async function clearSiteData(device, origin) {
-  const blank = await device.newPage();
-  await (await device.newCDPSession(blank)).send("Storage.clearDataForOrigin", { origin, storageTypes: "all" });
-  await blank.close();
-  assert.deepEqual(await device.cookies(), []);
-}
-
-/**
- * The agent asks while no tab is open. The person clears the site's data, signs in again and approves. A second device shows
- * the outcome, and an outsider checks the receipt and the PDF. Returns the three pages, still open, and the two files.
- * @param {ApprovalApp} app @param {string} folder For the downloads.
- */
-export async function approveAfterLosingData(app, folder) {
-  const laptopProfile = await app.newDevice({ viewport: { width: 1400, height: 900 } });
-  const phoneProfile = await app.newDevice({ viewport: { width: 390, height: 844 } });
-  for (const device of [laptopProfile, phoneProfile]) await (await app.signIn(device)).close();
-
-  await app.ask(laptopProfile);
-  await clearSiteData(laptopProfile, app.origin);
-  const laptop = await app.signIn(laptopProfile);
-  await app.approve(laptop);
-  await app.showsApproved(laptop);
-  const files = await app.saveEvidence(laptop, folder);
-
-  const phone = await app.open(phoneProfile);
-  await app.showsApproved(phone);
-
-  const report = await app.check(await app.newDevice(), files);
-  const verdict = report.getByTestId("verdict");
-  assert.equal(await verdict.getAttribute("data-verdict"), "verified", await verdict.innerText());
-  assert.ok((await verdict.innerText()).includes(`${USER} approved`));
-  assert.equal(await report.locator("[data-file=matches]").count(), 1);
-  return { laptop, phone, report, files };
 }
