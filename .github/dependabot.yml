@@ -25,7 +25,6 @@ updates:
       - /apps/agent
       - /apps/cli
       - /apps/cli/init/templates/*
-      - /examples/approval-hooks
       - /examples/xmtp-bridge
       - /examples/xmtp-hello
       - /tests/logins
@@ -51,13 +50,11 @@ updates:
         update-types: [major]
 
   - package-ecosystem: pip
-    directories: ["/apps/python", "/tests/support/callers"]
+    directory: /tests/support/callers
     schedule:
       interval: monthly
     cooldown:
       default-days: 7
-    # The package keeps accepting the old versions that pyproject.toml allows.
-    versioning-strategy: increase-if-necessary
     groups:
       python:
         patterns: ["*"]

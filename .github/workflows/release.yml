@@ -1,4 +1,4 @@
-# Publishes the tag's version to npm and PyPI, with provenance. Both trust this workflow, so it needs no secret.
+# Publishes the tag's version to npm, with provenance. npm trusts this workflow, so it needs no secret.
 # docs/releases.md says what must be set up first.
 name: Release
 
@@ -83,34 +83,3 @@ jobs:
               exit 1
             fi
           done
-
-  # If npm refuses the first package, no registry has the version yet, and the tag can still be moved.
-  pypi:
-    needs: [build, npm]
-    runs-on: ubuntu-24.04
-    timeout-minutes: 15
-    environment: release
-    permissions:
-      id-token: write
-    steps:
-      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
-        with:
-          artifact-ids: ${{ needs.build.outputs.artifact-id }}
-      - name: Compare the files with the build's
-        env:
-          DIGEST: ${{ needs.build.outputs.digest }}
-        run: test "$(sha256sum -- * | LC_ALL=C sort | sha256sum)" = "$DIGEST"
-      - run: mkdir dist && mv ./*.whl dist
-      # The image of pypa/gh-action-pypi-publish v1.14.2. That action would pull it by a tag, which can be moved.
-      # An image has no default inputs, so all are listed.
-      - uses: docker://ghcr.io/pypa/gh-action-pypi-publish@sha256:a68d05519f6d7e47372aeaddab80b851b69afa89be179ec41775c72c4e3ab2d5
-        with:
-          user: __token__
-          password: ""
-          repository-url: https://upload.pypi.org/legacy/
-          packages-dir: dist
-          verify-metadata: true
-          skip-existing: false
-          verbose: true
-          print-hash: true
-          attestations: true

@@ -3,7 +3,6 @@
 import { noPackedDeclaration } from "./no_packed_declaration.mjs";
 import { noSilentCatch } from "./no_silent_catch.mjs";
 import { noUncheckedTime } from "./no_unchecked_time.mjs";
-import { pureImports } from "./pure_imports.mjs";
 
 export default {
   meta: { name: "conclave" },
@@ -11,6 +10,5 @@ export default {
     "no-packed-declaration": noPackedDeclaration,
     "no-silent-catch": noSilentCatch,
     "no-unchecked-time": noUncheckedTime,
-    "pure-imports": pureImports,
   },
 };

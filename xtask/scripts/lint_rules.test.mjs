@@ -50,12 +50,10 @@ const DROPPED = [
 function assertRefuses(
   /** @type {string} */ rule,
   /** @type {{ accepted: string[], refused: string[] }} */ { accepted, refused },
-  /** The folder of the snippets, inside a temporary one. */ below = "",
 ) {
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), "conclave-lint-"));
   const snippets = [...accepted, ...refused];
-  fs.mkdirSync(path.join(folder, below), { recursive: true });
-  for (const [index, snippet] of snippets.entries()) fs.writeFileSync(path.join(folder, below, `${index}.ts`), snippet);
+  for (const [index, snippet] of snippets.entries()) fs.writeFileSync(path.join(folder, `${index}.ts`), snippet);
 
   const command = ["node_modules/oxlint/bin/oxlint", "--config", ".oxlintrc.json", "--format", "json", folder];
   const { stdout } = spawnSync(process.execPath, command, { cwd: ROOT, encoding: "utf8" });
@@ -91,24 +89,6 @@ test("the lint refuses exactly the declarations that unpack an array literal", (
       "for (let [a, b] = [0, 1]; ; ) use(a, b);",
     ],
   });
-});
-
-test("the lint lets a rule take only those names from the client that are rules too", () => {
-  const accepted = [
-    'import { ConclaveError, type JsonValue } from "@conclave/client";',
-    'import { canonicalJson as text } from "@conclave/client/extension";',
-    'export type { Party } from "@conclave/client/app";',
-  ];
-  const refused = [
-    'import { Endpoint } from "@conclave/client";',
-    'import { Endpoint as ConclaveError } from "@conclave/client";',
-    'import type { ExtendedEndpoint } from "@conclave/client/extension";',
-    'import * as client from "@conclave/client";',
-    'export { serve } from "@conclave/client/app";',
-    'export * from "@conclave/client/verify";',
-    'await import("@conclave/client");',
-  ];
-  assertRefuses("pure-imports", { accepted, refused }, "rules");
 });
 
 test("the lint refuses an endpoint's estimate of the time, unless a comment gives the reason", () => {

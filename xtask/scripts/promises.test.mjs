@@ -56,10 +56,7 @@ test("every test that a guide names exists", () => {
     const place = path.join(ROOT, file);
     return fs.statSync(place, { throwIfNoEntry: false })?.isFile() ? fs.readFileSync(place, "utf8") : undefined;
   };
-  const pages = fs.globSync("{docs,apps/approvals/docs}/**/*.md", {
-    cwd: ROOT,
-    exclude: (name) => path.basename(name) === "node_modules",
-  });
+  const pages = fs.globSync("docs/**/*.md", { cwd: ROOT });
   assert.ok(pages.length > 0);
   assert.deepEqual(
     pages.flatMap((page) => brokenComments(page, read(page) ?? "", read)),

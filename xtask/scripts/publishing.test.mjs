@@ -6,9 +6,8 @@ import { createHash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { test } from "node:test";
-import { parse } from "smol-toml";
 import { scratchFolder } from "../../apps/cli/shared/files.mjs";
-import { addRepository, addRepositoryToPython, repositoryIn } from "../../apps/cli/tools/repository.mjs";
+import { addRepository, repositoryIn } from "../../apps/cli/tools/repository.mjs";
 import { allFiles, readFile } from "./checkout.mjs";
 
 /** @param {string} file @param {string} text */
@@ -23,24 +22,22 @@ test("the workflows pin every action by its commit, and every image by its diges
   for (const name of used) assert.match(name, /@([\da-f]{40}|sha256:[\da-f]{64})$/);
 });
 
-test("each job that publishes downloads the build by its id, and refuses a changed or an added file", () => {
+test("the job that publishes downloads the build by its id, and refuses a changed or an added file", () => {
   const jobs = readFile(".github/workflows/release.yml").split(/^ {2}\w+:$/m);
-  const publishers = jobs.filter((job) => job.includes("id-token: write"));
-  assert.equal(publishers.length, 2);
+  const [job, ...others] = jobs.filter((job) => job.includes("id-token: write"));
+  assert.deepEqual(others, []);
   const [, record] = /run: (echo "digest=.+)/.exec(jobs.join("")) ?? [];
   const scratch = scratchFolder();
-  for (const job of publishers) {
-    assert.match(job, /artifact-ids: \$\{\{ needs\.build\.outputs\.artifact-id }}/);
-    const [, compare] = /needs\.build\.outputs\.digest }}\n +run: (.+)/.exec(job) ?? [];
-    for (const file of [undefined, "built.tgz", "added.tgz"]) {
-      const cwd = fs.mkdtempSync(`${scratch}/`);
-      const output = `${cwd}.output`;
-      write(`${cwd}/built.tgz`, "built");
-      execFileSync("sh", ["-ec", record], { cwd, env: { ...process.env, GITHUB_OUTPUT: output } });
-      const env = { ...process.env, DIGEST: fs.readFileSync(output, "utf8").trim().replace("digest=", "") };
-      if (file) write(`${cwd}/${file}`, "forged");
-      assert.equal(spawnSync("bash", ["-ec", compare], { cwd, env }).status, file ? 1 : 0, `changed: ${file}`);
-    }
+  assert.match(job, /artifact-ids: \$\{\{ needs\.build\.outputs\.artifact-id }}/);
+  const [, compare] = /needs\.build\.outputs\.digest }}\n +run: (.+)/.exec(job) ?? [];
+  for (const file of [undefined, "built.tgz", "added.tgz"]) {
+    const cwd = fs.mkdtempSync(`${scratch}/`);
+    const output = `${cwd}.output`;
+    write(`${cwd}/built.tgz`, "built");
+    execFileSync("sh", ["-ec", record], { cwd, env: { ...process.env, GITHUB_OUTPUT: output } });
+    const env = { ...process.env, DIGEST: fs.readFileSync(output, "utf8").trim().replace("digest=", "") };
+    if (file) write(`${cwd}/${file}`, "forged");
+    assert.equal(spawnSync("bash", ["-ec", compare], { cwd, env }).status, file ? 1 : 0, `changed: ${file}`);
   }
 });
 
@@ -57,7 +54,7 @@ function publish(published) {
   const gateway = published?.(fs.readFileSync(`${cwd}/conclave-gateway-1.2.3.tgz`));
   if (gateway) write(`${cwd}/conclave-gateway@1.2.3`, createHash("sha1").update(gateway).digest("hex"));
   write(`${cwd}/bin/npm`, '#!/bin/sh\nif [ "$1" = view ]; then cat "$2"; else echo "$1 $2"; fi\n');
-  const [, script] = /name: Publish\n +run: \|\n(.+?)\n\n/s.exec(readFile(".github/workflows/release.yml")) ?? [];
+  const [, script] = /name: Publish\n +run: \|\n(.+)/s.exec(readFile(".github/workflows/release.yml")) ?? [];
   const env = { PATH: `${cwd}/bin:${process.env.PATH}`, GITHUB_REF_NAME: "v1.2.3" };
   const { status, stdout } = spawnSync("bash", ["-ec", script], { cwd, env, encoding: "utf8" });
   return { status, archives: stdout.match(/(?<=^publish ).*/gm) ?? [] };
@@ -93,14 +90,6 @@ test("a package for npm gets the repository's address, and keeps its files", () 
     name: "a",
     repository: { type: "git", url: "git+https://code.example/a.git", directory: "apps/a" },
   });
-});
-
-test("the Python package gets the repository's address too", () => {
-  const file = path.join(scratchFolder(), "pyproject.toml");
-  write(file, readFile("apps/python/pyproject.toml"));
-  addRepositoryToPython(file, "https://code.example/a");
-  const { name, urls } = Object(parse(fs.readFileSync(file, "utf8")).project);
-  assert.deepEqual([name, { ...urls }], ["conclave-client", { Repository: "https://code.example/a" }]);
 });
 
 test("no package is made for npm while the repository's address is not filled in", () => {
