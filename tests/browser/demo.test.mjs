@@ -187,6 +187,16 @@ describe("the demo", () => {
     assert.deepEqual((await bob.page.locator(".conclave-attachment bdi").allTextContents()).slice(1), ["alone.txt"]);
   });
 
+  test("a failed download says why, and another attempt saves the file under its name", async () => {
+    const { page } = bob;
+    const button = page.getByRole("button", { name: "Download alone.txt" });
+    await page.route("**/files/**", (route) => route.fulfill({ status: 404 }), { times: 1 });
+    await button.click();
+    assert.match(await page.locator(".conclave-bubble").getByRole("alert").textContent(), /does not have this file/);
+    const [download] = await Promise.all([page.waitForEvent("download"), button.click()]);
+    assert.equal(download.suggestedFilename(), "alone.txt");
+  });
+
   test("offline, a text with a file is kept beside the next draft, and is sent once when asked again", async () => {
     const { page } = alice;
     const file = { name: "offline.txt", mimeType: "text/plain", buffer: Buffer.from("offline") };

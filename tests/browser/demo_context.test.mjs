@@ -12,7 +12,7 @@ import { programsOf } from "../support/programs.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
 
-const INVOICE = "Approve my invoice of 50,000?";
+const INVOICE = "Do you accept my invoice of 50,000?";
 
 describe("a post in the demo", () => {
   const suite = inBrowser({ shards: 1 });

@@ -95,6 +95,7 @@ describe("files", () => {
     await page.getByTestId("key").fill(await fingerprintOf(await seller.registryKey()));
     await page.keyboard.press("Enter");
     await verdict("wrong-file", "It comes from the server that you expected");
+    assert.equal(await page.locator(".verdict.bad").count(), 1);
     assert.match(await page.getByTestId("post").textContent(), /named "contract.pdf"File 1: It was not supplied/);
     await assertAccessible(page);
     await page.getByTestId("attached-files").setInputFiles(file("contract.pdf", "pay 5"));

@@ -16,13 +16,11 @@ import { SOON_MS, until } from "../support/until.mjs";
 /** The loops over `messages()` that a file shows, also in a doc comment. */
 const loopsIn = (file) => read(file).match(/^( \* )?for await .*\.messages\(.*\{$/gm) ?? [];
 
-const APPROVALS = "node_modules/@conclave/approvals/dist/index.js";
-
 const html = (script) => `<!doctype html><div id="root"></div><script type="module" src="${script}"></script>`;
 
 describe("the code that we show", () => {
   const suite = inBrowser({ shards: 1, variables: { CONCLAVE_ALLOWED_ORIGINS: "*", CONCLAVE_FILES_ENABLED: "true" } });
-  const project = makeProject({}, { withApprovals: true });
+  const project = makeProject({});
   let vite, bob;
 
   /** The README's example without its own post. It logs `version` with each message. */
@@ -56,32 +54,17 @@ describe("the code that we show", () => {
       window.onOpening = ({ phase }) => (window.openings += phase === "waiting-for-store");
       createRoot(document.getElementById("root")).render(<StrictMode><App /></StrictMode>);`,
     );
-    project.write("lists.html", html("/lists.jsx"));
-    project.write("Requests.jsx", `${sampleWith("apps/approvals/README.md", "function Requests")}export { Requests };`);
-    project.write("Approvals.jsx", sampleWith("apps/approvals/docs/approvals.md", "function Approvals"));
-    project.write(
-      "lists.jsx",
-      `import { ConclaveProvider, useConnection } from "@conclave/client/react";
-      import { createRoot } from "react-dom/client";
-      import { Approvals } from "./Approvals.jsx";
-      import { Requests } from "./Requests.jsx";
-      const Lists = () => <><h1>{useConnection().status}</h1><main><Requests /></main><aside><Approvals /></aside></>;
-      const page = <ConclaveProvider url="${suite.deployment.url}" name="approver"><Lists /></ConclaveProvider>;
-      createRoot(document.getElementById("root")).render(page);`,
-    );
     project.write("failing.html", html("/failing.jsx"));
     project.write(
       "failing.jsx",
-      `import * as approvals from "@conclave/approvals/react";
-      import * as client from "@conclave/client/react";
+      `import * as client from "@conclave/client/react";
       import { createRoot } from "react-dom/client";
-      import { Approvals } from "./Approvals.jsx";
-      const { useEndpoint, useLive, useSelectedConversation, ...entries } = { ...client, ...approvals };
+      const { useEndpoint, useLive, useSelectedConversation, ...entries } = client;
       const hooks = Object.entries(entries).filter(([name]) => name.startsWith("use"));
       const stateOf = ({ error, isLoading, isCatchingUp }) => (isLoading || isCatchingUp ? "waits" : error?.code);
       const Hooks = () =>
         hooks.map(([name, use]) => <p key={name}>{name} {stateOf(use(name === "useConversation" ? "agent:bob" : undefined))}</p>);
-      const page = <client.ConclaveProvider url="${suite.deployment.url}" name="bob"><main><Hooks /></main><aside><Approvals /></aside></client.ConclaveProvider>;
+      const page = <client.ConclaveProvider url="${suite.deployment.url}" name="bob"><main><Hooks /></main></client.ConclaveProvider>;
       createRoot(document.getElementById("root")).render(page);`,
     );
     project.write("write_to.html", html("/write_to.jsx"));
@@ -313,42 +296,11 @@ describe("the code that we show", () => {
     assert.equal(await (await page.waitForFunction(() => window.address)).jsonValue(), "group:bob,writer");
   });
 
-  test("the README's and the guide's lists show a request, and approve it", async () => {
-    const page = await visit(await suite.browser.newContext(), "lists.html");
-    await page.getByRole("heading", { name: "online" }).waitFor();
-    const { Endpoint } = await import(path.join(project.path, "node_modules/@conclave/client/dist/node.js"));
-    const { requestApproval } = await import(path.join(project.path, APPROVALS));
-    const ask = async (name, request) => {
-      await using asker = await Endpoint.open({ url: suite.deployment.url, name, store: ":memory:" });
-      return await requestApproval(asker, "agent:approver", { key: "7", text: "Pay?", ...request });
-    };
-    const approveIn = (role) => page.getByRole(role).getByRole("button", { name: "Approve" }).click();
-
-    const [{ outcome }] = await Promise.all([ask("shop"), approveIn("main")]);
-    assert.equal(outcome, "approved");
-    const refund = { input: { euros: 80 }, editable: { euros: { type: "number", maximum: 80 } } };
-    const asked = ask("desk", { ...refund, files: [new File(["cells"], "offer.xlsx")] });
-    const press = (name) => page.getByRole("button", { name }).click();
-    const [download] = await Promise.all([page.waitForEvent("download"), press("offer.xlsx")]);
-    assert.equal(download.suggestedFilename(), "offer.xlsx");
-    await press("Change euros");
-    await page.getByRole("textbox").fill("50");
-    await approveIn("complementary");
-    assert.deepEqual((await asked).input, { euros: 50 });
-    await page.getByRole("status").getByText("Approved with changes").waitFor();
-    assert.deepEqual(page.said, []);
-  });
-
-  test("every hook of both packages has the error when opening fails, and none waits", async () => {
+  test("every hook has the error when opening fails, and none waits", async () => {
     await using context = await suite.browser.newContext();
     const page = await visit(context, "failing.html");
     await page.getByText("useConnection name-taken").waitFor();
     const states = await page.locator("main p").allTextContents();
-    assert.doesNotMatch(
-      await page.locator("aside").textContent(),
-      /Catching up|Nothing to approve/,
-      "the guide's list",
-    );
     assert.ok(states.length >= 5, String(states));
     assert.deepEqual(
       states.filter((state) => !state.endsWith(" name-taken")),
@@ -429,9 +381,8 @@ describe("the code that we show", () => {
     await send("starter", "to the last");
     await shows(second, "to the last");
 
-    const { submitApproval } = await import(path.join(project.path, APPROVALS));
-    await submitApproval(bob, "agent:starter", { key: "7", text: "Run?", input: { command: `ls${" ".repeat(80)}rm` } });
-    assert.equal(await second.getByRole("definition").textContent(), "ls80 spacesrm");
+    await send("starter", [{ type: "data", value: { pay: "\u202e001" } }]);
+    await shows(second, '{"pay":"⟨U+202E⟩001"}');
 
     await quota.fill();
     await bob.send("agent:starter", "no room", { until: "stored" });

@@ -77,24 +77,19 @@ describe("the site", () => {
   test("the pictures of the home page and of a guide follow dark mode", async () => {
     for (const [colorScheme, end] of Object.entries({ light: ".webp", dark: "-dark.webp" })) {
       const page = await visit("about:blank", { colorScheme });
-      const pictures = { "/": ["room", "report"], "/docs/approvals/quick-start/": ["approval", "receipt"] };
-      for (const [address, names] of Object.entries(pictures)) {
+      for (const address of ["/", "/docs/quick-start/"]) {
         await page.goto(address);
         const shown = await page
           .locator('main img[src$=".webp"]')
           .evaluateAll((all) => all.map((image) => image.naturalWidth > 0 && image.currentSrc.split("/").at(-1)));
-        assert.deepEqual(
-          shown,
-          names.map((name) => name + end),
-          address,
-        );
+        assert.deepEqual(shown, [`room${end}`, `report${end}`], address);
       }
     }
   });
 
   test("on a phone, a guide's samples and tables need no sideways scrolling", async () => {
     const page = await visit("about:blank", { viewport: PHONE });
-    for (const guide of ["approvals", "evidence", "examples", "monitoring"]) {
+    for (const guide of ["messages", "evidence", "examples", "monitoring"]) {
       await page.goto(`/docs/${guide}/`);
       assert.deepEqual(await cutOff(page), []);
     }
@@ -130,7 +125,6 @@ describe("the site", () => {
     for (const [query, address] of [
       ["delivery-pending", "/docs/errors/#sending"],
       ["CONCLAVE_ALLOWED_ORIGINS", "/docs/configuration/#who-may-call"],
-      ["team", "/docs/approvals/#ask-a-team"],
       ["getting started", "/docs/quick-start/"],
       ["OAuth", "/docs/login/#jwt-login-with-openid-connect"],
       ["pricing", "/docs/questions/#what-does-it-cost"],
@@ -142,8 +136,6 @@ describe("the site", () => {
     }
     await page.getByRole("combobox").fill("JWT");
     await page.locator('[role=option]:first-child[href^="/docs/login/"]').waitFor();
-    await page.getByRole("combobox").fill("LangGraph");
-    await page.locator('[role=option]:first-child[href^="/docs/approvals/python/"]').waitFor();
     await assertAccessible(page);
     const second = await page.getByRole("option").nth(1).getAttribute("href");
     for (const key of ["Escape", "Control+k", "ArrowDown", "ArrowDown", "ArrowUp", "Enter"])

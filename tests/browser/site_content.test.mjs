@@ -8,13 +8,12 @@ import { describe, test } from "node:test";
 import { addressOf, resolveLink } from "../../www/build/addresses.mjs";
 import { inCheckout, read, write } from "../../www/build/files.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
-import { samplesOf } from "../support/samples.mjs";
 
 const SITE = inCheckout("target/site");
 const ORIGIN = "http://site.invalid";
 
 /** The pages whose TypeScript blocks are complete, apart from an open `endpoint`. */
-const GUIDES = ["README.md", "apps/approvals/docs/approvals.md", "docs/messages.md", "docs/login.md", "docs/push.md"];
+const GUIDES = ["README.md", "docs/messages.md", "docs/login.md", "docs/push.md"];
 
 /** Lists each link in the folder's pages that leads to no file, or to no anchor. */
 function deadLinks(site) {
@@ -60,11 +59,7 @@ describe("the site's content", () => {
   test("every guide, decision, package README and changelog can be searched", () => {
     const searched = new Set(JSON.parse(read("target/site/docs/search.json")).map(({ id }) => id));
     const files = fs.globSync(
-      [
-        "{docs,apps/approvals/docs,examples}/**/*.md",
-        "{apps/*,web-client}/CHANGELOG.md",
-        "{apps/agent,apps/approvals,apps/cli,web-client}/README.md",
-      ],
+      ["{docs,examples}/**/*.md", "{apps/*,web-client}/CHANGELOG.md", "{apps/agent,apps/cli,web-client}/README.md"],
       { cwd: inCheckout("."), exclude: ["**/node_modules"] },
     );
     assert.deepEqual(
@@ -96,12 +91,6 @@ describe("the site's content", () => {
   test("the README's three commands are those of the quick start", () => {
     const commandsOf = (file) => /^```sh.*\n(npx [^`]+)/m.exec(read(file))[1];
     assert.equal(commandsOf("README.md"), commandsOf("docs/quick-start.md"));
-  });
-
-  test("the quick start's change for a team applies to the starter", () => {
-    const [{ label, code }] = samplesOf("apps/approvals/docs/quick-start.md", "diff");
-    const before = code.replace(/^\+.*\n/gm, "").replace(/^[- ] */gm, "");
-    assert.ok(read(`apps/cli/init/templates/approvals/${label}`).replace(/^ +/gm, "").includes(before), before);
   });
 
   test("the code in the guides has the right types", (context) => {

@@ -1,4 +1,4 @@
-// The page that checks an exported history or a receipt.
+// The page that checks an exported history.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -10,7 +10,6 @@ import { fingerprintOf } from "../../target/client-package/dist/verify.js";
 import { assertAccessible } from "../support/accessibility.mjs";
 import { watch } from "../support/browser.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
-import { ann, NAMED_QUOTE, QUOTE, receiptOf, registry, TEXT } from "../support/receipts.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
 
@@ -83,7 +82,7 @@ describe("the page that checks a history", () => {
     await page.locator("#key:focus").waitFor();
     await press(page, "Use this fingerprint");
     await verdict(page, "verified");
-    assert.equal(await page.locator(".finding.full").count(), 5);
+    assert.equal(await page.locator(".finding.full").count(), 6);
     assert.equal(await page.locator(".verdict.full").count(), 1);
     const { y } = await page.getByTestId("post").first().boundingBox();
     assert.ok(y < 740, `the messages begin ${y} pixels down the screen`);
@@ -91,7 +90,7 @@ describe("the page that checks a history", () => {
     await verdict(page, "failed", "Ask the sender for the original file");
   });
 
-  test("a dropped file is verified only with the right fingerprint, and an old file asks for its key", async () => {
+  test("a dropped file is verified only with the right fingerprint, and a bare history asks for its key", async () => {
     const page = await open();
     await page.evaluate((text) => {
       const dataTransfer = new DataTransfer();
@@ -116,45 +115,13 @@ describe("the page that checks a history", () => {
     assert.equal(await page.locator(".verdict.full").count(), 0);
   });
 
-  test("the first sample is a receipt, whose verdict, request and time fit a phone's screen, with the rest folded", async () => {
-    const page = await open({ viewport: { width: 360, height: 740 } });
-    await page.locator(".samples button").first().press("Enter");
-    await verdict(page, "intact", /By the server's word, dana@example.org approved/);
-    await press(page, "Use this fingerprint");
-    await verdict(page, "verified", /The request ended on \d+ \w+ 20\d\d/);
-    const { y, height } = await page.getByTestId("request").boundingBox();
-    assert.ok(y + height <= 740, `the request ends ${y + height} pixels down the screen`);
-    const whole = await page.evaluate(() => document.documentElement.scrollHeight);
-    assert.ok(whole < 2_000, `the page has ${whole} pixels`);
-    assert.equal(await page.getByTestId("decider").isVisible(), false);
+  test("the findings are folded until the report is printed", async () => {
+    const page = await open();
+    await press(page, "Conversation");
+    await verdict(page, "intact");
+    assert.equal(await page.getByTestId("completeness").isVisible(), false);
     await page.pdf();
-    assert.equal(await page.getByTestId("decider").isVisible(), true);
-    await assertAccessible(page);
-  });
-
-  test("a receipt with its file says who approved what, another file is red, and a rejection has no colour", async () => {
-    const page = await open({ viewport: { width: 360, height: 740 } });
-    const upload = (name, text) => ({ name, mimeType: "text/plain", buffer: Buffer.from(text) });
-    const receipt = upload("download", receiptOf({ files: [NAMED_QUOTE] }, "approved", [ann]));
-    await page.getByTestId("file").setInputFiles([upload(QUOTE.name, await QUOTE.text()), receipt]);
-    await verdict(page, "intact", "anybody could have made this file");
-    assert.equal(await page.locator(".full").count(), 0);
-    await enterKey(page, registry.fingerprint);
-    await verdict(page, "verified");
-    const headline = `By the server's word, ann@example.org approved “${TEXT}” for agent:shop`;
-    assert.equal(await page.locator("#headline").textContent(), headline);
-    assert.match(await page.getByTestId("request").textContent(), /Refund 400.*euros400.*exactly the supplied/s);
-    await assertAccessible(page);
-
-    await page.getByTestId("attached-files").setInputFiles(upload(QUOTE.name, "%PDF one yacht"));
-    await verdict(page, "wrong-file", "a supplied file is the wrong one");
-    assert.equal(await page.locator(".verdict.bad").count(), 1);
-
-    await choose(page, receiptOf({ text: `<img src=x> ${"w".repeat(300)}` }, "rejected", [ann, { verdict: "reject" }]));
-    await verdict(page, "intact", "rejected the request below");
-    await enterKey(page, registry.fingerprint);
-    await verdict(page, "unapproved", "rejected the request below");
-    assert.equal(await page.locator(".verdict.full, img").count(), 0);
+    assert.equal(await page.getByTestId("completeness").isVisible(), true);
     await assertAccessible(page);
   });
 
@@ -180,7 +147,7 @@ describe("the page that checks a history", () => {
     t.after(() => Promise.all([mallory.close(), bob.close()]));
     await mallory.send(bob.address, "Is the office open?");
     const { hash } = (await bob.messages().next()).value.message;
-    await mallory.send(bob.address, "Approve my invoice of 50,000?");
+    await mallory.send(bob.address, "Do you accept my invoice of 50,000?");
     await bob.send(mallory.address, withContext("Yes", { at: bob.now(), after: hash, replyTo: hash }));
     await mallory.messages().next();
 
@@ -231,12 +198,6 @@ describe("the page that checks a history", () => {
     await page.getByTestId("other-file").setInputFiles(await upload("sample.jsonl", new Blob([sample])));
     await compared("unrelated", "The server does not match");
     await page.locator('[data-verdict="partial"]', { hasText: "ann has not confirmed that none follows" }).waitFor();
-  });
-
-  test("the export of a thread is not checked, and the page names the release that can", async () => {
-    const page = await open();
-    await choose(page, '{"kind":"thread_header","version":1}\n');
-    await verdict(page, "failed", "check it with Conclave 0.4.0");
   });
 
   test("hostile posts stay text on a phone, and a long history is printed whole", async (t) => {

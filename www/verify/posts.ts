@@ -1,5 +1,5 @@
 /** Lists who said what, who signed it and who stored it. */
-import { type Report, type ReportedFile, type ReportedMessage, valueElement } from "@conclave/client/verify";
+import type { Report, ReportedFile, ReportedMessage } from "@conclave/client/verify";
 import { element } from "../shared/dom.js";
 
 /** How many posts are added at a time, so that a long history does not freeze the page. */
@@ -68,10 +68,9 @@ function postView(
   { number, author, written, repliesTo, parts, marks, signers }: ReportedMessage,
   files: readonly ReportedFile[],
 ): HTMLElement {
-  const words = parts.map(({ kind, text, value }) => {
-    if (value !== undefined) return valueElement(value);
-    return kind === "data" ? element("pre", {}, text) : element("p", { class: kind, dir: "auto" }, text);
-  });
+  const words = parts.map(({ kind, text }) =>
+    kind === "data" ? element("pre", {}, text) : element("p", { class: kind, dir: "auto" }, text),
+  );
   return element(
     "li",
     { "data-testid": "post", tabindex: "-1", class: marks.length > 0 && "marked" },

@@ -6,7 +6,6 @@
 import assert from "node:assert/strict";
 import path from "node:path";
 import { after, afterEach, before, test } from "node:test";
-import { entryPointsOf } from "../../../www/build/entry_points.mjs";
 import { DELAYED, Deployment } from "../deployment.mjs";
 import { makeProject, serve } from "../project.mjs";
 import { SOON_MS, until } from "../until.mjs";
@@ -14,16 +13,7 @@ import { loginOf, PROGRAM_KEY, WITH_USERS } from "../users.mjs";
 
 const DIST = "node_modules/@conclave/client/dist";
 
-const APPROVALS = "node_modules/@conclave/approvals/dist/index.js";
-
-/** The approvals import the client's entry points by their names. */
-const IMPORTS = {
-  "/client/": `/${DIST}/`,
-  "@conclave/approvals": `/${APPROVALS}`,
-  ...Object.fromEntries(entryPointsOf("client").map(([name, file]) => [name, `/${DIST}/${path.basename(file)}`])),
-};
-
-const PAGE = `<!doctype html><script type="importmap">${JSON.stringify({ imports: IMPORTS })}</script><body>`;
+const PAGE = `<!doctype html><script type="importmap">{ "imports": { "/client/": "/${DIST}/" } }</script><body>`;
 
 /** Waits longer than `until`, because three browsers start slowly on a busy machine. @type {typeof until} */
 export const eventually = (what, probe) => until(what, probe, 2 * SOON_MS, 50);
@@ -57,7 +47,7 @@ export const goBack = (tab, pathname) => leave(tab, pathname, () => void setTime
  * @param {() => Promise<Engine>} start
  */
 export function inEngine(start) {
-  const project = makeProject({ "one.html": PAGE, "two.html": PAGE }, { withApprovals: true });
+  const project = makeProject({ "one.html": PAGE, "two.html": PAGE });
   /** @type {Engine} */ let engine;
   /** @type {Deployment} */ let deployment;
   /** @type {Awaited<ReturnType<typeof serve>>} */ let site;
@@ -159,7 +149,7 @@ export function inEngine(start) {
       assert.deepEqual([verified, posts.length], [true, 4]);
     });
 
-    test("a user who is logged in approves a request, and gets a receipt that verifies", async (context) => {
+    test("a user who is logged in answers a program", async (context) => {
       const variables = { ...WITH_USERS, CONCLAVE_ALLOWED_ORIGINS: "*" };
       const app = await Deployment.start({ shards: 1, variables, ...DELAYED });
       /** @type {client.Endpoint | undefined} */ let shop;
@@ -169,8 +159,6 @@ export function inEngine(start) {
       });
       /** @type {typeof client} */
       const { Endpoint } = await import(path.join(project.path, DIST, "node.js"));
-      /** @type {typeof import("@conclave/approvals")} */
-      const { requestApproval, verifyApproval } = await import(path.join(project.path, APPROVALS));
       shop = await Endpoint.open({ url: app.url, name: "shop", credential: PROGRAM_KEY, store: ":memory:" });
       const tab = await newTab();
       await tab.evaluate(
@@ -180,21 +168,15 @@ export function inEngine(start) {
         },
         { url: app.url, token: await loginOf("dana") },
       );
-      const terms = { key: "refund-1", text: "Refund 80 EUR?", input: { euros: 80 } };
-      const [{ outcome }, receipt] = await Promise.all([
-        requestApproval(shop, "user:dana", terms),
-        tab.evaluate(async () => {
-          const { approvals } = await import("@conclave/approvals");
-          const request = await approvals(window.endpoint, { from: ["agent:shop"] }).next();
-          await request.approve();
-          return (await request.receipt()).text();
-        }),
-      ]);
-      assert.equal(outcome, "approved");
-      await verifyApproval(receipt, {
-        registryKey: await shop.registryKey(),
-        expect: { asker: "agent:shop", to: "user:dana", ...terms },
+      /** @type {typeof import("@conclave/client/app")} */
+      const { addressWith } = await import(path.join(project.path, DIST, "app.js"));
+      await shop.send(await addressWith(shop, ["user:dana"]), "Is Friday all right?");
+      await tab.evaluate(async () => {
+        const { conversation } = await import("/client/app.js");
+        await conversation(window.endpoint, "agent:shop").send("Yes");
       });
+      const { value } = await shop.messages().next();
+      assert.deepEqual(value?.message.content[0], { type: "text", text: "Yes" });
     });
 
     test('the worker "shared" creates an agent, and opens it again', async () => {

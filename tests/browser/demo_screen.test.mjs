@@ -1,0 +1,98 @@
+// An export proves all that a post says, so the chat must show all of it. These tests read what is really on a small phone's screen,
+// under the demo's Content Security Policy, which allows no inline styles.
+
+import assert from "node:assert/strict";
+import { before, describe, test } from "node:test";
+import { contentText, Endpoint } from "../../target/client-package/dist/node.js";
+import { AgentWindow } from "../support/browser.mjs";
+import { seededRandom } from "../support/random.mjs";
+import { inBrowser } from "../support/suite.mjs";
+
+const SEEDS = 10;
+const FRAGMENTS = [
+  ...["ls build", "rm -rf ~", "W".repeat(70), "<b>&amp;", "שלום", "مبلغ 80", "é", `Z${"\u0301".repeat(30)}`],
+  ...[" ", " ".repeat(80), " ".repeat(200), "\n", "\n".repeat(20), "\r\n", "\r", "\t", "\u00a0", "\u2009"],
+  ...["\0", "\u00ad", "\u200b", "\u202e", "\u2028", "\u3164", "\ufeff", "\u{e0041}\u{e0042}"],
+];
+
+function hostileContent(seed) {
+  const random = seededRandom(seed);
+  const words = () => Array.from({ length: 8 }, () => FRAGMENTS[random(FRAGMENTS.length)]).join("");
+  return [
+    { type: "text", text: words() },
+    { type: "data", value: { [words()]: [words()] } },
+  ];
+}
+
+/** Runs in the page. Returns the characters that take up room, and are neither clipped nor covered. Only the list of posts may scroll. */
+function visibleText(element) {
+  const scroller = element.closest(".conclave-scroller");
+  const frame = scroller.getBoundingClientRect();
+  const range = new Range();
+  const boxOf = () => [...range.getClientRects()].find(({ width, height }) => width >= 1 && height >= 8);
+  const isOnScreen = ({ index, segment }) => {
+    range.setStart(element.firstChild, index);
+    range.setEnd(element.firstChild, index + segment.length);
+    if (boxOf() === undefined || !element.checkVisibility({ opacityProperty: true })) return false;
+    scroller.scrollBy(0, boxOf().top - frame.top - frame.height / 2);
+    const { x, y, width, height } = boxOf();
+    return document.elementFromPoint(x + width / 2, y + height / 2) === element;
+  };
+  const graphemes = [...new Intl.Segmenter().segment(element.textContent)].filter(isOnScreen);
+  // Some characters have a box but no ink.
+  return graphemes.map(({ segment }) => segment.replace(/[\p{DI}\p{Cc}\s]/gu, "")).join("");
+}
+
+describe("a chat on a small phone", () => {
+  const suite = inBrowser({ shards: 1 });
+  const posts = Array.from({ length: SEEDS }, (_, seed) => hostileContent(seed));
+  let page;
+  before(async () => {
+    const { url } = suite.deployment;
+    const phone = await suite.browser.newContext({ viewport: { width: 320, height: 640 } });
+    const reader = await AgentWindow.open(phone, url, "reader");
+    await using writer = await Endpoint.open({ url, name: "writer", store: ":memory:" });
+    await reader.talkTo("writer");
+    for (const content of posts) await writer.send("agent:reader", content);
+    page = reader.page;
+    await page
+      .locator('.conclave-post[data-status="certified"]')
+      .nth(SEEDS - 1)
+      .waitFor();
+  });
+
+  async function assertAllVisible() {
+    for (const [seed, content] of posts.entries()) {
+      const seen = await page.locator(".conclave-post-text").nth(seed).evaluate(visibleText);
+      const signed = contentText(content).replace(/[\p{Zs}\t\r\n]/gu, "");
+      assert.equal(seen, signed, `seed ${seed}: ${signed} looks like ${seen}`);
+    }
+  }
+
+  test("every character of a hostile post but its blanks is on the screen, or has a mark", assertAllVisible);
+
+  for (const [mistake, css] of Object.entries({
+    "cuts off a long line": "main .conclave-post-text { white-space: pre }",
+    "scrolls inside a post": "main .conclave-post-text { max-height: 4rem; overflow: auto }",
+    "covers a text": "main .conclave-post > details { position: relative; top: -2rem }",
+    "hides a text": "main .conclave-bubble { opacity: 0 }",
+  })) {
+    test(`that check fails for a chat that ${mistake}`, async (t) => {
+      await page.evaluate(async (css) => document.adoptedStyleSheets.push(await new CSSStyleSheet().replace(css)), css);
+      t.after(() => page.evaluate(() => void document.adoptedStyleSheets.pop()));
+      await assert.rejects(assertAllVisible, /looks like/);
+    });
+  }
+
+  test("the colours work in a browser without light-dark()", async () => {
+    const rules = await page.evaluate(() =>
+      document.adoptedStyleSheets.flatMap(({ cssRules }) => Array.from(cssRules, (rule) => rule.cssText)),
+    );
+    assert.match(rules.join(), /--conclave-accent/);
+    assert.doesNotMatch(rules.join(), /light-dark/);
+  });
+
+  test("a browser translates no member's name", async () => {
+    assert.equal(await page.locator(".conclave-bar h2 bdi").evaluate((name) => name.translate), false);
+  });
+});
