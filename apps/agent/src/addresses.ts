@@ -4,10 +4,7 @@ import type { Address, AgentAddress, UserAddress } from "@conclave/client";
 /** `bob` becomes `agent:bob`. */
 export const toAgent = (text: string): AgentAddress => (text.includes(":") ? (text as AgentAddress) : `agent:${text}`);
 
-/** Like {@link toAgent}, for a text that may also be `user:ID`. */
-export const toParty: (text: string) => AgentAddress | UserAddress = toAgent;
-
-export const isUser = (party: string): party is UserAddress => party.startsWith("user:");
+export const isUser = (text: string): text is UserAddress => text.startsWith("user:");
 
 /** Like {@link toAgent}, and `bob,carol` becomes `group:bob,carol`. */
 export const toAddress = (text: string): Address =>

@@ -5,9 +5,8 @@
  * process beside this one, or a known agent with a group can all let a stranger in. So the process checks for itself.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Address, AgentAddress, Delivery, Endpoint, Message, UserAddress } from "@conclave/client";
-import { listDevices } from "@conclave/client/app";
-import { isUser, toAgent } from "./addresses.js";
+import type { Address, AgentAddress, Delivery, Endpoint } from "@conclave/client";
+import { toAgent } from "./addresses.js";
 import { AgentError } from "./errors.js";
 import { logFailure } from "./log.js";
 
@@ -21,49 +20,31 @@ type Held = Map<AgentAddress, number[]>;
 export class Allowlist {
   /** The names of `--known`. Without them, the allowlist is every agent that the store knows. */
   readonly listed: readonly AgentAddress[] | undefined;
-  /** The users of `--known`. They can only be asked for approval. */
-  readonly #users: readonly UserAddress[];
   readonly #allowsAll: boolean;
   /** The senders that the owner has been told about. The strangers' storage quota limits their number. */
   readonly #reported = new Set<AgentAddress>();
 
   constructor({ accept, known }: { readonly accept?: "all" | "none"; readonly known?: string }) {
-    const names = known ? known.split(",") : undefined;
-    this.listed = names?.filter((name) => !isUser(name)).map(toAgent);
-    this.#users = names?.filter(isUser) ?? [];
+    this.listed = known ? known.split(",").map(toAgent) : undefined;
     this.#allowsAll = accept !== "none";
   }
 
   /**
-   * Refuses a call as a whole, before anybody gets a post. A post makes every member of its conversation known, so each must be allowed.
+   * Refuses a conversation unless all its members are allowed, because a post makes each of them known.
    *
    * @throws {@link AgentError} `not-accepted`
    */
-  async require(endpoint: Endpoint, addresses: readonly (Address | UserAddress)[]): Promise<void> {
+  async require(endpoint: Endpoint, address: Address): Promise<void> {
     if (this.#allowsAll) return;
     const allowed = await this.#members(endpoint);
-    for (const address of addresses) {
-      if (isUser(address)) await this.#requireUser(endpoint, address, allowed);
-      for (const name of isUser(address) ? [] : address.replace(/^\w+:/, "").split(",")) {
-        if (!allowed.has(`agent:${name}`))
-          throw new AgentError("not-accepted", `agent:${name} is not accepted here, ${this.#advice(name)}`);
-      }
+    for (const name of address.replace(/^\w+:/, "").split(",")) {
+      if (!allowed.has(`agent:${name}`))
+        throw new AgentError("not-accepted", `agent:${name} is not accepted here, ${this.#advice(name)}`);
     }
   }
 
-  /** Whether `require` would pass. */
-  has(endpoint: Endpoint, addresses: readonly (Address | UserAddress)[]): Promise<boolean> {
-    return this.require(endpoint, addresses).then(
-      () => true,
-      (error: unknown) => (error instanceof AgentError ? false : Promise.reject(error)),
-    );
-  }
-
   /** Whether a message may be shown. If not, the owner is told about its sender, once. */
-  admits({
-    standing,
-    message: { sender },
-  }: Pick<Delivery, "standing"> & { readonly message: Pick<Message, "sender"> }): boolean {
+  admits({ standing, message: { sender } }: Pick<Delivery, "standing" | "message">): boolean {
     // The key must be known too, because a name can have a second holder. A blocked agent's message passes, to be dropped.
     const isAllowed = standing === "blocked" || (standing === "known" && (this.listed?.includes(sender) ?? true));
     if (!this.#allowsAll && !isAllowed) this.#report(sender);
@@ -79,17 +60,6 @@ export class Allowlist {
   async conversations(endpoint: Endpoint): ReturnType<Endpoint["conversations"]> {
     const [all, allowed] = await Promise.all([endpoint.conversations(), this.#members(endpoint)]);
     return all.filter(({ members }) => this.#allowsAll || members.every((agent) => allowed.has(agent)));
-  }
-
-  /** Without `--known`, a user is allowed if one of their devices is. */
-  async #requireUser(endpoint: Endpoint, user: UserAddress, allowed: ReadonlySet<AgentAddress>): Promise<void> {
-    if (this.#users.includes(user)) return;
-    const devices = this.listed ? [] : await listDevices(endpoint, user);
-    if (!devices.some(({ agent }) => allowed.has(agent)))
-      throw new AgentError(
-        "not-accepted",
-        `${user} is not accepted here, because of --accept none, until the agent's owner adds it to --known`,
-      );
   }
 
   async #members(endpoint: Endpoint): Promise<Set<AgentAddress>> {

@@ -8,12 +8,11 @@ import { contentText, type Delivery, type Endpoint, markedJson } from "@conclave
 import { EXIT_BY_VERDICT, fingerprintOf } from "@conclave/client/verify";
 import { Command, Option } from "commander";
 import { toAddress, toAgent } from "./addresses.js";
-import { addAsking, addDeciding } from "./approval_commands.js";
-import { each, integer, once, parseJson } from "./arguments.js";
+import { each, integer, once } from "./arguments.js";
 import { Allowlist } from "./allowlist.js";
 import { type Context, EXIT, SECONDS_MAX } from "./context.js";
 import { AgentError } from "./errors.js";
-import { Input } from "./exact.js";
+import { exactJson, Input } from "./exact.js";
 import { attachFiles, saveFile } from "./files.js";
 import { Folder } from "./folder.js";
 import { configureLog, logFailure } from "./log.js";
@@ -30,12 +29,10 @@ const FOOTER = `
 An address is a name (bob) or a group (bob,carol).
 Secrets come from CONCLAVE_CREDENTIAL, CONCLAVE_ADMISSION_TOKEN and CONCLAVE_WEBHOOK_SECRET.
 Exit status: 0 done, ${EXIT.failure} failed, ${EXIT.timeout} timed out (a post is then stored, and sent later),
-${EXIT_BY_VERDICT.intact} a file is intact, but verify had no key to compare it with, ${EXIT_BY_VERDICT.partial} the report on a file warns,
-${EXIT.otherOutcome} a request for approval was rejected or withdrawn, or has expired (for withdraw-approval: it had another outcome),
-${EXIT.edited} it was approved only with an edit: act on the printed input, and not on what you asked.`;
+${EXIT_BY_VERDICT.intact} a file is intact, but verify had no key to compare it with, ${EXIT_BY_VERDICT.partial} the report on a file warns.`;
 
 /** The commands that admit strangers by default. Another, such as `invitations`, must not admit them in passing. */
-const LISTENERS = ["mcp", "serve", "wait", "wait-approval"];
+const LISTENERS = ["mcp", "serve", "wait"];
 
 export function commands(signal: AbortSignal): Command {
   const { version } = createRequire(import.meta.url)("../package.json") as { version: string };
@@ -60,10 +57,9 @@ export function commands(signal: AbortSignal): Command {
         .env("CONCLAVE_ACCEPT"),
     )
     .addOption(
-      new Option(
-        "--known <names>",
-        "known agents and user:ID, separated by commas; with --accept none, the only ones",
-      ).env("CONCLAVE_KNOWN"),
+      new Option("--known <names>", "known agents, separated by commas; with --accept none, the only ones").env(
+        "CONCLAVE_KNOWN",
+      ),
     )
     .addOption(
       new Option("--registry-key <key>", "refuse another Registry; the output of registry-key, or its fingerprint").env(
@@ -103,8 +99,6 @@ export function commands(signal: AbortSignal): Command {
   };
   addServers(program.commandsGroup("Stay online:"), context, version);
   addMessages(program.commandsGroup("Messages:"), context);
-  addAsking(program.commandsGroup("Ask for approval:"), context);
-  addDeciding(program.commandsGroup("Decide:"), context);
   addHistory(program.commandsGroup("History:"), context);
   addContacts(program.commandsGroup("Agents:"), context);
   return program.commandsGroup("Help:").helpCommand(true);
@@ -200,7 +194,7 @@ function addMessages(program: Command, { signal, options, allowlist, shown, prin
         ) => {
           const content = toContent(
             text === "-" ? (await Input.read(addAbortSignal(signal, process.stdin))).text("standard input") : text,
-            parseJson("--data", data),
+            data === undefined ? undefined : exactJson("--data", data),
             await attachFiles(endpoint, Folder.forCommand(options().files), file, signal),
           );
           const post = await shown().withContext(endpoint, toAddress(to), content);

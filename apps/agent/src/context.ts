@@ -5,7 +5,7 @@ import type { AgentOptions } from "./open.js";
 import type { Shown } from "./shown.js";
 
 /** Exit statuses. 2 is never used: in a hook of Claude Code it wakes the model. */
-export const EXIT = { failure: 1, timeout: 3, otherOutcome: 6, edited: 7, interrupted: 130 };
+export const EXIT = { failure: 1, timeout: 3, interrupted: 130 };
 
 /** A little less than the longest delay of a timer. */
 export const SECONDS_MAX = 2_000_000;

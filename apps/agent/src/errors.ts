@@ -7,7 +7,6 @@ export class AgentError extends Error {
   readonly code:
     | "usage"
     | "not-received"
-    | "not-found"
     | "timeout"
     | "not-verified"
     | "content-invalid"

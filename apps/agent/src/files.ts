@@ -12,12 +12,6 @@ export const FILES_MAX = 10;
 /** How many posts a search for a file reads at a time. */
 const PAGE_POSTS = 100;
 
-/** Reads the files for one message. */
-export async function readNamedFiles(endpoint: Endpoint, folder: Folder, names: readonly string[]): Promise<File[]> {
-  if (names.length > FILES_MAX) throw new AgentError("usage", `a message can have ${FILES_MAX} files`);
-  return Promise.all(names.map((name) => folder.read(name, endpoint.storeFile)));
-}
-
 /** Uploads files, and returns their parts. Uploads nothing unless all of them may be sent. */
 export async function attachFiles(
   endpoint: Endpoint,
@@ -25,8 +19,10 @@ export async function attachFiles(
   names: readonly string[],
   signal: AbortSignal,
 ): Promise<ContentPart[]> {
+  if (names.length > FILES_MAX) throw new AgentError("usage", `a message can have ${FILES_MAX} files`);
+  const files = await Promise.all(names.map((name) => folder.read(name, endpoint.storeFile)));
   const parts: ContentPart[] = [];
-  for (const file of await readNamedFiles(endpoint, folder, names)) parts.push(await endpoint.attach(file, { signal }));
+  for (const file of files) parts.push(await endpoint.attach(file, { signal }));
   return parts;
 }
 
@@ -39,7 +35,7 @@ export async function saveFile(
   id: string,
   signal: AbortSignal,
 ) {
-  await allowlist.require(endpoint, [address]);
+  await allowlist.require(endpoint, address);
   const file = await findFile(endpoint, address, id);
   const path = await folder.save(file, await endpoint.download(file, { signal }));
   return { path, size: file.size, sha256: file.sha256 };

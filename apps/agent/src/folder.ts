@@ -95,11 +95,6 @@ export class Folder {
     }
   }
 
-  /** Like `save`, for bytes that come without their hash. */
-  async saveBlob(name: string, blob: Blob): Promise<string> {
-    return this.save({ name, sha256: await sha256Of(blob) }, blob);
-  }
-
   /**
    * Writes a received file under a name made from its hash, and returns its path. Never replaces or changes a file.
    *

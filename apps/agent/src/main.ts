@@ -33,13 +33,7 @@ try {
 function fail(thrown: unknown): number {
   if (stop.signal.aborted) return EXIT.interrupted;
   const isUsage = thrown instanceof CommanderError;
-  // Commander has printed the help or the version. A request's text or key may have looked like `-h`, and 0 would mean an approval.
-  if (
-    isUsage &&
-    ["commander.helpDisplayed", "commander.version"].includes(thrown.code) &&
-    ["request-approval", "find-approval", "withdraw-approval"].some((name) => process.argv.includes(name))
-  )
-    return EXIT.failure;
+  // Commander has printed the help or the version.
   if (isUsage && (thrown.exitCode === 0 || thrown.code === "commander.help")) return thrown.exitCode;
   const error = report(isUsage ? new AgentError("usage", describe(thrown).replace(/^error: /, "")) : thrown);
   console.error(

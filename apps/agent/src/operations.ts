@@ -8,7 +8,6 @@ import {
   type LimitEvent,
   markHidden,
   type Post,
-  readContent,
   ConclaveError,
 } from "@conclave/client";
 import { judgePost } from "@conclave/client/app";
@@ -111,7 +110,7 @@ export async function send(
   content: Content,
   waitMs: number,
 ): Promise<Sent> {
-  await allowlist.require(endpoint, [to]);
+  await allowlist.require(endpoint, to);
   // The first call stores the post. The second, with the same key, waits for its certificate.
   const key = crypto.randomUUID();
   const signal = AbortSignal.timeout(Math.ceil(waitMs));
@@ -133,18 +132,12 @@ export interface Filter {
   readonly knownOnly?: boolean | undefined;
 }
 
-/** The posts of approvals are no messages. The client's functions for approvals read and acknowledge them. */
-export function isMessage({ content }: Pick<Post, "content">): boolean {
-  const { approval, signal } = readContent(content);
-  return approval === undefined && signal === undefined;
-}
-
 async function isWanted(
   endpoint: Endpoint,
   { standing, message }: Delivery,
   { from, knownOnly }: Filter,
 ): Promise<boolean> {
-  if (!isMessage(message) || (knownOnly ? standing !== "known" : standing === "blocked")) return false;
+  if (knownOnly ? standing !== "known" : standing === "blocked") return false;
   if (from === undefined) return true;
   if (isUser(from)) return (await judgePost(endpoint, message.address, message)).from === from;
   return [message.sender, message.address].includes(toAddress(from));
@@ -231,7 +224,7 @@ export async function history(
   limit: number,
   before?: number,
 ) {
-  await allowlist.require(endpoint, [address]);
+  await allowlist.require(endpoint, address);
   const { total, entries } = await historyPage(endpoint, address, limit, before);
   // Every spelling of a group's address must find the same stored judgements.
   const conversation = canonical(endpoint, address);

@@ -2,7 +2,6 @@
 import {
   type Content,
   type ContentPart,
-  type ContentReading,
   contentText,
   type Delivery,
   type FilePart,
@@ -24,17 +23,13 @@ export interface ContentView {
   /** The data parts, if there are any. */
   readonly data?: readonly JsonValue[];
   readonly files?: readonly FileView[];
-  /** The post is this step of an approval. Nothing in it has been checked. */
-  readonly approval?: "request" | "decision" | "outcome";
-  /** A post between programs, such as the hello of a new device. */
-  readonly signal?: ContentReading["signal"];
   /** Only the author's word. */
   readonly context?: PostContext;
 }
 
 /** `hash` is that of a certified post. */
 export function contentView(content: Content, hash?: string): ContentView {
-  const { text, data, files, context, approval, signal } = readContent(content);
+  const { text, data, files, context } = readContent(content);
   const fileView = ({ name, type, size, sha256 }: FilePart, index: number): FileView => ({
     ...(hash !== undefined && { id: fileId(hash, index) }),
     name,
@@ -43,11 +38,9 @@ export function contentView(content: Content, hash?: string): ContentView {
     sha256,
   });
   return {
-    text: contentText(approval ? content : [{ type: "text", text }]),
+    text: contentText([{ type: "text", text }]),
     ...(data.length > 0 && { data }),
     ...(files.length > 0 && { files: files.map(fileView) }),
-    ...(approval && { approval: approval.statement.payload.kind }),
-    ...(signal && { signal }),
     ...(context && { context }),
   };
 }

@@ -3,7 +3,6 @@ import { judgePost } from "@conclave/client/app";
 import { EventsError, EventsExtension } from "@modelcontextprotocol/server/ext/events";
 import * as z from "zod";
 import type { Allowlist } from "../allowlist.js";
-import { isMessage } from "../operations.js";
 import type { Session } from "./session.js";
 
 /** How often a subscription looks into the inbox, which is in memory. */
@@ -24,7 +23,7 @@ export function messageEvents(session: Session, allowlist: Allowlist): EventsExt
       for await (const { id, sequence, standing, message } of allowlist.inbox(endpoint, { from })) {
         if (events.length === maxEvents) return { events, cursor: String(from), hasMore: true };
         from = sequence + 1;
-        if (cursor === null || standing === "blocked" || !isMessage(message)) continue;
+        if (cursor === null || standing === "blocked") continue;
         // A stranger's device is judged by `receive`, so that its lookup delays no event.
         if (standing === "known" && (await judgePost(endpoint, message.address, message)).device !== "ok") continue;
         events.push({

@@ -1,5 +1,4 @@
 /** Connects a program or a server to the client's `serve`, which has the loop. */
-import { startApprovals } from "@conclave/approvals";
 import type { AgentAddress, Endpoint } from "@conclave/client";
 import { type MessageHandler, serve, type ServeEvent } from "@conclave/client/app";
 import type { Allowlist } from "../allowlist.js";
@@ -31,15 +30,13 @@ export function serveWith(endpoint: Endpoint, handler: Handler, serving: Serving
     if (!reply) return undefined;
     // The program has succeeded, so a reply that cannot be sent must not run it again.
     const drop = (error: unknown): undefined => void log("reply-dropped", id, message.sender, report(error).message);
-    if (!(await allowlist.require(endpoint, [message.address]).then(() => true, drop))) return undefined;
+    if (!(await allowlist.require(endpoint, message.address).then(() => true, drop))) return undefined;
     try {
       return replyText(output);
     } catch (error) {
       return drop(error);
     }
   };
-  // The store may have requests that an earlier command has left open.
-  startApprovals(endpoint);
   return serve(endpoint, handle, {
     ...options,
     // Any stranger becomes known by a reply, so the agents of `--known` have turns of their own.
