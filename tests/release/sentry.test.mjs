@@ -92,7 +92,7 @@ test("the assistant answers with a file from the bucket; Sentry gets traces, wit
   const { load } = conversation(dana, assistant);
   await until("the answer", async () => (await load()).rows.some((row) => row.text.includes("your 3 words")));
   const [file] = (await load()).rows.flatMap((row) => row.files);
-  assert.equal(await (await file.blob()).text(), "Oak & Iron");
+  assert.equal(await (await dana.download(file)).text(), "Oak & Iron");
   assert.equal(await (await app.fetch("/api/bucket")).json(), 1);
   await until("traces of the Worker and of an object", () => /api\/assistant/.test(reports) && /SELECT /.test(reports));
   await until("a trace with a hidden proof", () => reports.includes('conclave-agent":{"value":["[Filtered'));

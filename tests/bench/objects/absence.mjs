@@ -1,64 +1,53 @@
-// Runs approvals for a team of four while three members are away, and then measures their return.
+// Fills the conversations of devices that are away, and then measures their return.
 
-import { approvals } from "../../../target/approvals-package/dist/index.js";
+import { conversation } from "../../../target/client-package/dist/app.js";
 import { check, repeatNearGoal, reportTurns } from "../support/figures.mjs";
-import { counted, eventually } from "./stage.mjs";
+import { eventually, repeat } from "./stage.mjs";
 
 const DAY_MS = 86_400_000;
 
-/** Fewer would not fill the absent device. */
-const APPROVALS_MIN = 100;
+/** The most posts that an agent in an object keeps for a device that is away. */
+const WAITING_MAX = 256;
 
 export async function measure(stage, scaled) {
-  const total = Math.max(scaled(300), APPROVALS_MIN);
-  await stage.start();
-  const { objects } = stage;
+  const missed = scaled(WAITING_MAX);
+  await stage.start("assistant");
   // A return can be timed only once, so each of the three runs has its own users.
   const open = (name) => Promise.all([0, 1, 2].map((run) => stage.device(`${name}-${run}`)));
-  const ann = await stage.device("ann");
-  const bens = await open("ben");
-  const cems = await open("cem");
-  for (const device of [ann, ...bens, ...cems]) await stage.approval("shop", device);
-  await Promise.all([...bens, ...cems].map((device) => device.settled().then(device.close)));
-  const away = bens.map(({ user }) => user);
-  await stage.asleep("shop");
+  const longAway = await open("long");
+  const brieflyAway = await open("brief");
+  const devices = [...longAway, ...brieflyAway];
+  for (const device of devices) await stage.exchange("assistant", device);
+  await Promise.all(devices.map((device) => device.settled().then(device.close)));
+  await stage.asleep("assistant");
 
-  const work = async () => {
-    for (let done = 0; done < total; done += 1) await stage.approval("shop", ann, away);
-  };
-  const { reports, openings } = await stage.cost("shop", work, { expects: "user:ben-" });
-  if (reports === 0) throw new Error("no report names the member who is away");
-  const { alarm, sweptAt } = await objects.call("shop", "stored");
-  // The approvals follow each other without a pause, so they need one opening. The next one is that of the daily sweep.
+  // `timeReturn` adds the last post.
+  const postToAll = () => Promise.all(longAway.map((device) => stage.post("assistant", device)));
+  const { openings } = await stage.cost("assistant", () => repeat(missed - 1, postToAll));
+  const { alarm, sweptAt } = await stage.objects.call("assistant", "stored");
+  // The posts follow each other without a pause, so they need one opening. The next one is that of the daily sweep.
   const extra = openings - 1 + Number(alarm < sweptAt + DAY_MS);
-  const absence = `${counted(total)} approvals with three members away`;
-  check(`calls of \`onError\` in ${absence}`, reports, "calls", away.length);
-  check(`extra wakes, past or scheduled, for ${absence}`, extra, "wakes", 0);
+  check("extra wakes, past or scheduled, for posts to three devices that are away", extra, "wakes", 0);
 
-  await ann.close();
   await repeatNearGoal(async (run) => {
-    const times = {};
-    for (const user of ["cem", "dana", "ben"]) times[user] = await timeReturn(stage, `${user}-${run}`);
-    const what = "until a request shows after a long absence";
-    reportTurns(`${what} (baseline: a new device)`, [[times.dana, times.ben]], "ms", 2);
-    reportTurns(`${what} (baseline: a device that missed only that request)`, [[times.cem, times.ben]], "ms", 2);
+    const times = [await timeReturn(stage, brieflyAway[run]), await timeReturn(stage, longAway[run])];
+    reportTurns(
+      `until the newest of ${missed} missed posts shows (baseline: a device that missed one)`,
+      [times],
+      "ms",
+      2,
+    );
   });
 }
 
-/** Asks a user who is away, or has no device yet. Returns the time from the opening of the user's device until its list has that request. */
-async function timeReturn(stage, user) {
-  const askedAt = Date.now();
-  await stage.order("shop", { user: `user:${user}` });
-  await stage.asleep("shop");
+/** Writes to a closed device. Returns the time from its next opening until its view has that post. */
+async function timeReturn(stage, closed) {
+  const text = await stage.post("assistant", closed);
+  await stage.asleep("assistant");
   const startMs = performance.now();
-  const device = await stage.device(user);
-  const list = approvals(device, { from: ["agent:shop"] });
-  const unsubscribe = list.subscribe(() => undefined);
-  // All earlier requests are older by the agent's ten quiet seconds.
-  const isShown = () => list.get().requests.some((one) => one.status === "open" && one.askedAt > askedAt - 5_000);
-  await eventually("the open request", isShown, 10);
-  const tookMs = performance.now() - startMs;
-  unsubscribe();
-  await device.close();
-  return tookMs;
+  await using device = await stage.device(closed.user.slice("user:".length));
+  const view = conversation(device, "agent:assistant");
+  const unsubscribe = view.subscribe(() => undefined);
+  await eventually("the newest post", () => view.get().rows.some((row) => row.text === text), 10).finally(unsubscribe);
+  return performance.now() - startMs;
 }

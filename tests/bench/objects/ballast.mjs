@@ -57,8 +57,10 @@ export class Ballast {
           .all()
           .map(({ key, value }) => [name, textOf(key), textOf(value)]),
       );
-      if (rows.some(([, key]) => key.includes(address))) [this.#database, this.#rows] = [database, rows];
-      else database.close();
+      if (rows.some(([, key]) => key.includes(address))) {
+        this.#database = database;
+        this.#rows = rows;
+      } else database.close();
     }
     this.#database.exec("PRAGMA journal_mode = DELETE; PRAGMA synchronous = OFF; PRAGMA cache_size = -500000");
   }
@@ -77,22 +79,7 @@ export class Ballast {
       const letters = lettersOf(number);
       for (const [table, key, value] of rows) inserts.get(table).run(key(letters), value(letters));
     }
-    this.#copyReceipts(user, count);
     this.#database.exec("COMMIT");
-  }
-
-  #copyReceipts(user, count) {
-    const real =
-      "conclave_receipts_by_addressee JOIN conclave_receipts USING (number, position) WHERE addressee = :user";
-    const copy = this.#database.prepare(`INSERT INTO conclave_receipts
-      SELECT NULL, key || :mark, position || :mark, stage, asker, replace(facts, :user, :user || :mark), text FROM ${real}
-      RETURNING position, number`);
-    const index = this.#database.prepare("INSERT INTO conclave_receipts_by_addressee VALUES (?, ?, ?)");
-    for (let copied = 0; copied < count; copied += 1) {
-      const mark = `-${copied}`;
-      for (const { position, number } of copy.all({ user, mark }))
-        for (const addressee of ["", user + mark]) index.run(addressee, position, number);
-    }
   }
 
   close() {

@@ -1,16 +1,16 @@
-// Runs real approvals for many users, a third of whom never return. Then it scrubs that store, and restarts the Router.
+// Makes an agent talk with many users, a third of whom never return. Then it scrubs that store, and restarts the Router.
 
 import { temporaryFolder } from "../../support/deployment.mjs";
 import { operate } from "../../support/operator.mjs";
 import { check, repeatNearGoal, reportTurns, reportValue } from "../support/figures.mjs";
-import { counted, eventually } from "./stage.mjs";
+import { counted, eventually, postsWith } from "./stage.mjs";
 
 const AT_ONCE = 8;
 
-/** The goal for the scrub is that of an agent with this many approvals. */
-const LARGE = 100_000;
+/** The goal for the scrub is that of an agent with this many certified posts. */
+const LARGE = 400_000;
 
-/** The goal for each cost of the last approvals, over that of the early ones. */
+/** The goal for each cost of the last turns, over that of the early ones. */
 const SLOWDOWN_MAX = 1.25;
 
 /** The costs other than CPU time. */
@@ -31,8 +31,8 @@ async function each(first, end, atOnce, work) {
 }
 
 export async function measure(stage, scaled) {
-  const [users, total, batch] = [150, 1_000, 100].map(scaled);
-  await stage.start();
+  const [users, total, batch] = [150, 2_000, 200].map(scaled);
+  await stage.start("assistant");
   const { objects, deployment } = stage;
   const devices = [];
   const isAway = (user) => user % 3 === 2;
@@ -40,29 +40,34 @@ export async function measure(stage, scaled) {
     devices[user] = await stage.device(`user-${user}`);
     if (isAway(user)) await devices[user].close();
   });
-  // A device decides one request at a time.
+  // A turn is an exchange, or one post to a user who is away. Each user has one turn at a time.
   const turns = [];
-  const ask = (first, end) =>
+  const talk = (first, end) =>
     each(first, end, AT_ONCE, (number) => {
       const user = number % users;
-      const work = () => (isAway(user) ? stage.order("shop", devices[user]) : stage.approval("shop", devices[user]));
+      const work = () =>
+        isAway(user) ? stage.post("assistant", devices[user]) : stage.exchange("assistant", devices[user]);
       return (turns[user] = (turns[user] ?? Promise.resolve()).then(work));
     });
-  // A user's first approval also begins the conversation, and the process is still cold then.
-  await stage.cost("shop", () => ask(0, users));
-  const first = await stage.cost("shop", () => ask(users, users + batch));
-  await stage.cost("shop", () => ask(users + batch, total - batch));
-  const last = await stage.cost("shop", () => ask(total - batch, total));
-  const after = `after ${counted(total)} approvals`;
+  await stage.asleep("assistant");
+  // A user's first turn also begins the conversation, and the process is still cold then.
+  await stage.cost("assistant", () => talk(0, users));
+  const first = await stage.cost("assistant", () => talk(users, users + batch));
+  await stage.cost("assistant", () => talk(users + batch, total - batch));
+  const last = await stage.cost("assistant", () => talk(total - batch, total));
+  const after = `after ${counted(total)} turns`;
   reportTurns(`slowdown ${after}`, [[first.cpuMs, last.cpuMs]], "ms of CPU", SLOWDOWN_MAX);
   for (const [name, field] of CHECKS)
     check(`growth of ${name} ${after}`, last[field] / first[field], "times", SLOWDOWN_MAX);
 
-  await Promise.all(devices.map((device) => device.close()));
+  const present = devices.filter((_, user) => !isAway(user));
+  let certified = 0;
+  for (const device of present) certified += await postsWith("assistant", device);
+  await Promise.all(present.map((device) => device.close()));
   const maintain = (scrubs) =>
-    stage.cost("shop", async () => {
-      await objects.call("shop", "maintain", scrubs);
-      await eventually("the maintenance", async () => (await objects.call("shop", "stored")).sweptAt > 0);
+    stage.cost("assistant", async () => {
+      await objects.call("assistant", "maintain", scrubs);
+      await eventually("the maintenance", async () => (await objects.call("assistant", "stored")).sweptAt > 0);
     });
   await repeatNearGoal(async () => {
     const sweep = await maintain(false);
@@ -70,14 +75,14 @@ export async function measure(stage, scaled) {
     check("publishes while old records are verified", scrub.publishes, "calls", 0);
     check("the longest event while old records are verified", scrub.eventMs, "ms of CPU", 30_000);
     // The opening and the sweep are in both.
-    const dailyMs = ((scrub.cpuMs - sweep.cpuMs) * LARGE) / total / 7;
-    reportValue(`verifying old records, scaled to ${counted(LARGE)} approvals`, dailyMs / 1_000, "s of CPU a day", 40);
+    const dailyMs = ((scrub.cpuMs - sweep.cpuMs) * LARGE) / certified / 7;
+    reportValue(`verifying old records, scaled to ${counted(LARGE)} posts`, dailyMs / 1_000, "s of CPU a day", 40);
   });
 
   const backup = temporaryFolder();
   await operate(deployment.url, "backup", backup.path);
   await operate(deployment.url, "restore", backup.path).finally(backup.remove);
-  const away = devices.filter((_, user) => isAway(user)).length;
+  const away = users - present.length;
   reportValue(
     `publishes after the backend is restored from a backup, with ${away} users away`,
     (await maintain()).publishes,

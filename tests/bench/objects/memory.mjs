@@ -9,20 +9,20 @@ const MESSAGES = 207;
 const NOTICES = 32;
 
 export async function measure(stage) {
-  await stage.start();
+  await stage.start("assistant");
   const { objects } = stage;
   const devices = await Promise.all(Array.from({ length: 8 }, (_, index) => stage.device(`user-${index}`)));
-  for (const device of devices) await stage.approval("shop", device);
+  for (const device of devices) await stage.exchange("assistant", device);
   const sendAll = async (device, count, content, options) => {
-    for (let sent = 0; sent < count; sent += 1) await device.send("agent:shop", content, options);
+    for (let sent = 0; sent < count; sent += 1) await device.send("agent:assistant", content, options);
   };
 
   await objects.limits.take();
-  await devices[0].send("agent:shop", "stuck");
+  await devices[0].send("agent:assistant", "stuck");
   await Promise.all(devices.slice(0, 3).map((device) => sendAll(device, MESSAGES, `quiet${"x".repeat(32_700)}`)));
   await reportMemory(objects, `while ${3 * MESSAGES} messages of 32 KB wait for a slow handler`);
-  await objects.call("shop", "release");
-  await stage.asleep("shop");
+  await objects.call("assistant", "release");
+  await stage.asleep("assistant");
 
   // The agent must not certify them, so the users leave before it runs.
   process.kill(objects.pid, "SIGSTOP");
@@ -33,8 +33,8 @@ export async function measure(stage) {
   process.kill(objects.pid, "SIGCONT");
   await objects.limits.take();
   // `keys` finds one for each conversation that has notices.
-  const begun = async () => (await objects.call("shop", "keys", "notices", "")).length;
+  const begun = async () => (await objects.call("assistant", "keys", "notices", "")).length;
   await eventually("the notices", async () => (await begun()) === devices.length, 1_000);
-  await stage.asleep("shop");
+  await stage.asleep("assistant");
   await reportMemory(objects, "while eight users send deeply nested JSON");
 }

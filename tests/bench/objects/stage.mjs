@@ -1,6 +1,5 @@
 // A deployment, a Worker with agents, and users' devices. Start at `Stage.cost`.
 
-import { approvals } from "../../../target/approvals-package/dist/index.js";
 import { Endpoint } from "../../../target/client-package/dist/node.js";
 import { AgentObjects } from "../../support/agent_objects.mjs";
 import { Machine } from "../../support/machine.mjs";
@@ -16,19 +15,29 @@ export const MIB = 2 ** 20;
 export const counted = (count) => count.toLocaleString("en");
 export const eventually = (what, probe, everyMs = 100) => until(what, probe, 180_000, everyMs);
 
+export async function repeat(count, work) {
+  for (let done = 0; done < count; done += 1) await work();
+}
+
+/** The number of certified posts in a device's conversation with an agent. */
+export const postsWith = async (agent, device) =>
+  (await device.conversations()).find(({ address }) => address === `agent:${agent}`)?.posts ?? 0;
+
 export class Stage {
   objects = Object.assign(new AgentObjects(), { credential: PROGRAM_KEY });
   deployment;
   #machine = new Machine([process.execPath]);
   #devices = [];
-  #orders = 0;
+  #posts = 0;
 
-  async start() {
+  /** Starts the deployment and the Worker, and registers the names of `agents`. */
+  async start(...agents) {
     const { url } = await this.objects.listen();
     const variables = { ...WITH_USERS, ...OPERATOR, ...RAISED_LIMITS, CONCLAVE_PUSH_LOCAL_ORIGINS: url };
     await this.#machine.start(variables, { direct: true });
     this.deployment = this.#machine.deployment;
     await this.objects.start(this.deployment.url);
+    for (const agent of agents) await this.objects.call(agent, "start");
   }
 
   /** Opens a user's one device, for the first time or again. */
@@ -45,29 +54,26 @@ export class Stage {
     return this.#machine.member(undefined, { store: ":memory:", credential: await loginOf(user) });
   }
 
-  /** Makes an agent ask a device's user, or any of `others`. Returns the request's key. */
-  async order(agent, { user }, others = []) {
-    const key = `${user.slice("user:".length)} ${(this.#orders += 1)}`;
-    await this.objects.call(agent, "order", [user, ...others], key);
-    return key;
+  /** Makes an agent write to a device, which may be away. Resolves with the post's text when the agent has stored it. */
+  async post(agent, { address }) {
+    const text = `post ${(this.#posts += 1)}`;
+    await this.objects.call(agent, "say", address, text);
+    return text;
   }
 
-  /** Asks and approves, and resolves when the agent's reply is certified. */
-  async approval(agent, device, others) {
-    const posts = async () => (await device.conversations()).find(({ address }) => address === `agent:${agent}`)?.posts;
-    const before = (await posts()) ?? 0;
-    await this.order(agent, device, others);
-    await (await approvals(device).next()).approve();
-    // The request, the decision, the outcome and the reply.
-    await eventually("the reply", async () => (await posts()) >= before + 4, 50);
+  /** An *exchange* is a device's post and the agent's answer. Resolves when both are certified. */
+  async exchange(agent, device) {
+    const before = await postsWith(agent, device);
+    await device.send(`agent:${agent}`, "hello");
+    await eventually("the answer", async () => (await postsWith(agent, device)) >= before + 2, 50);
   }
 
-  /** Resolves when an agent has closed, and nothing is due in it for a minute, apart from the sweep at the full hour. */
+  /** Resolves when an agent has closed, and nothing is due in it for a minute. */
   async asleep(agent, openings = 0) {
     await eventually(`an opening of ${agent}`, async () => (await this.objects.call(agent, "log")).openings > openings);
     const isAsleep = async () => {
       const { unclosed, alarm } = await this.objects.call(agent, "stored");
-      return unclosed === 0 && (alarm > Date.now() + 60_000 || alarm % 3_600_000 === 0);
+      return unclosed === 0 && alarm > Date.now() + 60_000;
     };
     await eventually(`${agent} to sleep`, isAsleep, 1_000);
   }
@@ -75,10 +81,9 @@ export class Stage {
   /**
    * What a sleeping agent spends from the start of `work` until it sleeps again. No other agent may be awake.
    *
-   * `pausesProbe` leaves the probe's own work out of `cpuMs`, and makes `eventMs` and `isolateMiB` meaningless. An error that contains
-   * the text `expects` counts in `reports`, and is no failure.
+   * `pausesProbe` leaves the probe's own work out of `cpuMs`, and makes `eventMs` and `isolateMiB` meaningless.
    */
-  async cost(agent, work, { pausesProbe = false, expects } = {}) {
+  async cost(agent, work, { pausesProbe = false } = {}) {
     const { objects } = this;
     await objects.limits.take();
     const resume = pausesProbe ? await objects.limits.pause() : undefined;
@@ -90,8 +95,7 @@ export class Stage {
     const spentMs = cpuMs(objects.pid) - cpuBefore;
     const log = await objects.call(agent, "log");
     const { rowsRead, rowsWritten, memoryBytes, cpuMs: eventMs } = await objects.limits.take();
-    const reported = log.errors.slice(before.errors.length);
-    const errors = reported.filter((error) => expects === undefined || !error.includes(expects));
+    const errors = log.errors.slice(before.errors.length);
     if (errors.length > 0) {
       console.error(`${agent} has failed: ${errors.slice(0, 3).join("; ")}`);
       reportValue(`errors of the agent \`${agent}\` during a measurement`, errors.length, "errors", 0);
@@ -105,7 +109,6 @@ export class Stage {
       isolateMiB: memoryBytes / MIB,
       publishes: log.publishes - before.publishes,
       openings: log.openings - before.openings,
-      reports: reported.length - errors.length,
     };
   }
 

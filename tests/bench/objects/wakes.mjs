@@ -1,14 +1,13 @@
 // Compares the wakes of a new agent with those of a large one. The large one has three real users, and copies of two as ballast.
 
-import { approvals } from "../../../target/approvals-package/dist/index.js";
 import { check, reportTurns, reportValue } from "../support/figures.mjs";
 import { Ballast } from "./ballast.mjs";
-import { counted, eventually } from "./stage.mjs";
+import { counted, eventually, postsWith, repeat } from "./stage.mjs";
 
-const APPROVALS_EACH = 10;
+const POSTS_EACH = 40;
 
-/** These are real, and each takes a fraction of a second. `CONCLAVE_BENCH_LONG=5000` measures the history that the goals are meant for. */
-const LONG = Number(process.env.CONCLAVE_BENCH_LONG ?? 200);
+/** The posts of the longest conversation, which are real. `CONCLAVE_BENCH_LONG=20000` measures the history that the goals are meant for. */
+const LONG = Number(process.env.CONCLAVE_BENCH_LONG ?? 800);
 
 /** What else a wake of the large agent costs, and the goal for its ratio to a new agent's. */
 const CHECKS = [
@@ -18,26 +17,24 @@ const CHECKS = [
   ["publishes", "publishes", 1],
 ];
 
-async function repeat(count, work) {
-  for (let done = 0; done < count; done += 1) await work();
-}
-
 export async function measure(stage, scaled) {
   const [users, away, longCount] = [10_000, 2_000, LONG].map(scaled);
-  await stage.start();
+  await stage.start("new", "large");
   const { objects } = stage;
   const names = ["first", "active", "absent", "long"].map((kind) => `${kind}-0000000000`);
   let [first, active, absent, long] = await Promise.all(names.map((name) => stage.device(name)));
   const leave = async () => {
-    await stage.approval("large", absent);
-    await absent.close();
-    await repeat(APPROVALS_EACH - 1, async () => objects.call("large", "cancel", await stage.order("large", absent)));
+    await stage.exchange("large", absent);
+    await absent.settled().then(absent.close);
+    await repeat(POSTS_EACH - 2, () => stage.post("large", absent));
   };
   await Promise.all([
-    stage.approval("new", first),
-    repeat(APPROVALS_EACH, () => stage.approval("large", active)),
-    // The budget of one day would not last for 5,000 approvals.
-    repeat(longCount, () => stage.approval("large", long).then(() => objects.call("large", "setUsage", long.user, 0))),
+    stage.exchange("new", first),
+    repeat(POSTS_EACH / 2, () => stage.exchange("large", active)),
+    // The budget of one day would not last for 10,000 answers.
+    repeat(longCount / 2, () =>
+      stage.exchange("large", long).then(() => objects.call("large", "setUsage", long.user, 0)),
+    ),
     leave(),
   ]);
   await Promise.all(["new", "large"].map((agent) => stage.asleep(agent)));
@@ -55,45 +52,48 @@ export async function measure(stage, scaled) {
     await active.settled(options);
     await active.close();
   };
+  const certified = (count) =>
+    eventually("the posts", async () => (await postsWith("large", active)) === POSTS_EACH + count);
   await active.close();
   const whole = await stage.cost("large", async () => {
-    await stage.order("large", active);
+    await repeat(2, () => stage.post("large", active));
     await stage.asleep("large");
-    await visit(() => approvals(active).next());
+    await visit(() => certified(2));
     await stage.asleep("large");
     const { openings } = await objects.call("large", "log");
-    await visit(async () => (await approvals(active).next()).approve(), { quietMs: 0 });
+    await visit(() => active.send("agent:large", "hello", { until: "stored" }), { quietMs: 0 });
     await stage.asleep("large", openings);
-    await visit(() => undefined);
+    await visit(() => certified(4));
   });
-  check("wakes for an approval whose device connects three times", whole.openings, "wakes", 4);
-  reportValue("rows written for an approval whose device connects three times", whole.rowsWritten, "rows", 150);
+  check("wakes for four posts whose device connects three times", whole.openings, "wakes", 4);
+  reportValue("rows written for four posts whose device connects three times", whole.rowsWritten, "rows", 150);
 
   active = await stage.device(names[1]);
-  const quick = await stage.cost("large", () => stage.approval("large", active));
-  reportValue("rows written for an approval that is decided at once", quick.rowsWritten, "rows", 150);
+  const quick = await stage.cost("large", () => repeat(2, () => stage.exchange("large", active)));
+  reportValue("rows written for four posts in one wake", quick.rowsWritten, "rows", 150);
 
   const cases = [
     ["new", first],
     ["large", active],
     ["large", long],
   ];
-  await Promise.all(cases.map((one) => stage.order(...one)));
+  // The first wake in a process costs more.
+  await Promise.all(cases.map((one) => stage.exchange(...one)));
   await Promise.all(["new", "large"].map((agent) => stage.asleep(agent)));
   const costs = [];
   for (const [agent, device] of cases)
-    costs.push(await stage.cost(agent, async () => (await approvals(device).next()).approve(), { pausesProbe: true }));
+    costs.push(await stage.cost(agent, () => stage.exchange(agent, device), { pausesProbe: true }));
   const [young, large, longest] = costs;
-  const size = `${counted(users)} users and ${counted(users * APPROVALS_EACH)} approvals`;
-  const wake = `a wake for one decision, with ${size} (baseline: a new agent's)`;
+  const size = `${counted(users)} users and ${counted(users * POSTS_EACH)} posts`;
+  const wake = `a wake for one exchange, with ${size} (baseline: a new agent's)`;
   reportTurns(wake, [[young.cpuMs, large.cpuMs]], "ms of CPU", 2);
   for (const [name, field, goal] of CHECKS) check(`${name} of ${wake}`, large[field] / young[field], "times", goal);
-  const history = `a wake for a user with ${counted(longCount)} earlier approvals`;
+  const history = `a wake for a user with ${counted(longCount)} earlier posts`;
   reportValue(`extra work in ${history}`, longest.cpuMs - large.cpuMs, "ms of CPU", 150);
   check(`extra wasm memory in ${history}`, longest.wasmMiB - large.wasmMiB, "MiB", 12);
 
   // docs/capacity.md prices these two. The agent answers no text that begins with "quiet".
-  const answered = await stage.cost("large", () => active.send("agent:large", "hello"));
+  const answered = await stage.cost("large", () => stage.exchange("large", active));
   reportValue("rows written for a post and its answer", answered.rowsWritten, "rows");
   const group = `group:large,${[first, active, long].map(({ name }) => name)}`;
   await stage.cost("large", () => active.send(group, "quiet: all four sign this"));
