@@ -108,6 +108,20 @@ test("a post leaves although its author closes before it has connected", async (
   assert.deepEqual(shown(back), ["second"]);
 });
 
+test("a post is read although its author is killed as soon as its stage is `sent`", async (t) => {
+  await introduce(t, "mortal", "heir");
+  const author = await machine.member("mortal", { store: machine.file("mortal.db") });
+  void author.run(async (endpoint) => {
+    for (const text of ["first", "last"]) void endpoint.send("agent:heir", text);
+    for await (const _ of endpoint.events())
+      if (endpoint.state.posts[1]?.stage === "sent") process.kill(process.pid, "SIGKILL");
+  });
+  await until("the kill", () => author.process.signalCode === "SIGKILL");
+  const heir = await open(t, "heir");
+  await settled(heir);
+  assert.deepEqual(shown(heir), ["first", "last"]);
+});
+
 test("`settled` ends with its signal or with the endpoint, and refuses a wrong time", async (t) => {
   const eve = await open(t, "eve");
   for (const quietMs of [-1, Number.NaN, "1000"])

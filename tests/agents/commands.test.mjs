@@ -84,6 +84,13 @@ test("wrong usage is an error in JSON too", async () => {
   }
 });
 
+test("an id that begins with a hyphen is not read as an option, and an option's value stays with its option", async () => {
+  // `-V` would print the version, and exit with 0.
+  const id = `-V${"a".repeat(41)}`;
+  const { error } = await machine.command("hyphen", "acknowledge", "--store", `-${"b".repeat(42)}`, id);
+  assert.match(error.message, new RegExp(`^no unacknowledged message has the id ${id}:`));
+});
+
 test("a program gets a message again until it succeeds, and holds up no other conversation meanwhile", async () => {
   const program = 'cat >> handed; test -e mended -o "$CONCLAVE_MESSAGE_SENDER" = agent:lucky && echo 42';
   const start = () => machine.startCommand("worker", ["serve", "--reply", "--exec", program]);

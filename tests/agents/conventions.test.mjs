@@ -2,54 +2,53 @@
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import { createRequire } from "node:module";
 import { Writable } from "node:stream";
 import { test } from "node:test";
-import { pathToFileURL } from "node:url";
 import { computed, shallowRef } from "@vue/reactivity";
-import { approvals, submitApproval } from "../../target/approvals-package/dist/index.js";
+import { compile } from "svelte/compiler";
+import { render } from "svelte/server";
+import { derived } from "svelte/store";
+import { createLogger, transports } from "winston";
 import { conversation, conversations } from "../../target/client-package/dist/app.js";
-import { parties } from "../support/approval_parties.mjs";
+import { parties } from "../support/parties.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
 import { until } from "../support/until.mjs";
 
 const { program, device } = parties();
 
-const require = createRequire(new URL("../sdks/", import.meta.url));
-const urlOf = (name) => pathToFileURL(require.resolve(name)).href;
-
 /** Compiles a Svelte component, and returns a function that renders it as text. */
 async function component(t, source) {
   const folder = temporaryFolder();
   t.after(() => folder.remove());
-  const { code } = require("svelte/compiler").compile(source, { generate: "server" }).js;
+  const { code } = compile(source, { generate: "server" }).js;
   const file = `${folder.path}/component.mjs`;
-  fs.writeFileSync(file, code.replace("svelte/internal/server", urlOf));
-  const [{ default: compiled }, { render }] = await Promise.all([import(file), import(urlOf("svelte/server"))]);
+  fs.writeFileSync(
+    file,
+    code.replace("svelte/internal/server", (name) => import.meta.resolve(name)),
+  );
+  const { default: compiled } = await import(file);
   return (props) => render(compiled, { props }).body.replace(/<!--.*?-->/g, "");
 }
 
-test("a conversation, the list of conversations and the list of approvals are stores of Svelte", async (t) => {
+test("a conversation and the list of conversations are stores of Svelte", async (t) => {
   const shop = await program(t, "shop");
   const dana = await device(t, "dana");
-  const stores = { talk: conversation(dana, shop.address), list: conversations(dana), asked: approvals(dana) };
-  const render = await component(
+  const stores = { talk: conversation(dana, shop.address), list: conversations(dana) };
+  const textOf = await component(
     t,
-    "<script>const { talk, list, asked } = $props();</script>{$talk.rows[0]?.text}|{$list.conversations[0]?.address}|{$asked.requests[0]?.text}",
+    "<script>const { talk, list } = $props();</script>{$talk.rows[0]?.text}|{$list.conversations[0]?.address}",
   );
-  assert.equal(render(stores), "||");
+  assert.equal(textOf(stores), "|");
 
   // A component on a server reads once. `derived` stays subscribed, as a component in a page does.
-  const { derived } = await import(urlOf("svelte/store"));
-  const texts = derived(Object.values(stores), ([talk, list, asked]) =>
-    [talk.rows[0]?.text, list.conversations[0]?.address, asked.requests[0]?.text].join("|"),
+  const texts = derived(Object.values(stores), ([talk, list]) =>
+    [talk.rows[0]?.text, list.conversations[0]?.address].join("|"),
   );
   let shown;
   t.after(texts.subscribe((text) => (shown = text)));
   await shop.send(dana.address, "Hello");
-  await submitApproval(shop, "user:dana", { key: "order", text: "Buy?" });
-  await until("the new states", () => shown === "Hello|agent:shop|Buy?");
-  assert.equal(render(stores), shown);
+  await until("the new states", () => shown === "Hello|agent:shop");
+  assert.equal(textOf(stores), shown);
 });
 
 test("a conversation's states drive a `shallowRef` of Vue", async (t) => {
@@ -64,7 +63,6 @@ test("a conversation's states drive a `shallowRef` of Vue", async (t) => {
 });
 
 test("winston is a logger as it is, and its own level decides", async (t) => {
-  const { createLogger, transports } = require("winston");
   const lines = [];
   const stream = new Writable({ write: (json, _, done) => done(void lines.push(JSON.parse(json))) });
   const logger = createLogger({ level: "info", transports: [new transports.Stream({ stream })] });

@@ -12,7 +12,7 @@ import {
   listDevices,
   retireDevice,
 } from "../../target/client-package/dist/app.js";
-import { checkFile } from "../../target/approvals-package/dist/verify.js";
+import { checkExport } from "../../target/client-package/dist/verify.js";
 import { DELAYED, Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { Relay } from "../support/relay.mjs";
 import { until } from "../support/until.mjs";
@@ -539,7 +539,7 @@ test("a reply that was written after the last row gives a green export, whose li
   await answerer.shows("5 million? certified");
   await answerer.send("yes");
   const { rows } = await asker.shows("5 million? certified", "yes certified");
-  const { verdict, messages } = await checkFile(await asker.export(), { key: await ann.registryKey() });
+  const { verdict, messages } = await checkExport(await asker.export(), { key: await ann.registryKey() });
   assert.equal(verdict, "verified");
   assert.deepEqual(
     messages.map(({ parts }) => parts),

@@ -4,8 +4,7 @@ import assert from "node:assert/strict";
 import crypto from "node:crypto";
 import { after, before, test } from "node:test";
 import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
-import { checkFile, reportText } from "../../target/approvals-package/dist/verify.js";
-import { checkExport, fingerprintOf, verify } from "../../target/client-package/dist/verify.js";
+import { checkExport, fingerprintOf, reportText, verify } from "../../target/client-package/dist/verify.js";
 import { Machine } from "../support/machine.mjs";
 import { OPERATOR, operate } from "../support/operator.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
@@ -87,11 +86,12 @@ test("the command exports with confirmations, and reports success only for a com
   });
 });
 
-test("the command names the release that checks the export of a thread", async () => {
-  machine.project.write("deal.jsonl", '{"kind":"thread_header","version":1}\n');
-  const facts = await machine.command("", "verify", "deal.jsonl", "--key", JSON.stringify(key));
-  assert.equal(facts.exit, 1);
-  assert.match(JSON.stringify(facts), /check it with Conclave 0\.4\.0/);
+test("the command says that an export in an older format is too old", async () => {
+  const exported = await (await alice.export(GROUP)).text();
+  machine.project.write("older.jsonl", exported.replace('"version":3}\n', '"version":2}\n'));
+  const { exit, error } = await machine.command("", "verify", "older.jsonl", "--key", JSON.stringify(key));
+  assert.deepEqual([exit, error.code], [1, "not-verified"]);
+  assert.match(error.message, /too old for this checker/);
 });
 
 test("a timestamp verifies under the first key after a rotation that the exporter has not seen", async () => {

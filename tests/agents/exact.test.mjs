@@ -141,7 +141,7 @@ test("no tool signs JSON that a model has put into a string, and the refusal sho
       tried.push(`${name}.${key}`);
     }
   }
-  assert.ok(tried.includes("request_approval.input"), String(tried));
+  assert.ok(tried.includes("send.data"), String(tried));
 });
 
 test("a program's output is signed whole and unchanged, or not at all", async () => {

@@ -1,8 +1,8 @@
-// `Endpoint.inbox`: while the store's owner ends, and for some authors.
+// `Endpoint.inbox` while the store's owner ends.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parties } from "../support/approval_parties.mjs";
+import { parties } from "../support/parties.mjs";
 
 const { program } = parties();
 
@@ -16,12 +16,4 @@ test("readers that follow the inbox let their owner close, and an attached one c
   await Promise.all([owner.close(), assert.rejects(own, { code: "closed" })]);
   const { postId } = await ben.send("agent:ann", "hello");
   assert.equal((await other).value.message.postId, postId);
-});
-
-test("a reader of some authors skips the messages of the others", async (t) => {
-  const [reader, ...writers] = await Promise.all(["cleo", "dan", "eva"].map((name) => program(t, name)));
-  for (const writer of writers) await writer.send(reader.address, "hello");
-  const authors = [writers[1].address];
-  assert.equal((await reader.inbox({ authors, follow: true }).next()).value.message.author, authors[0]);
-  assert.deepEqual(await Array.fromAsync(reader.inbox({ authors }), ({ message }) => message.author), authors);
 });

@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { test } from "node:test";
 import pino from "pino";
-import { requestApproval } from "../../target/approvals-package/dist/index.js";
-import { serve } from "../../target/client-package/dist/app.js";
+import { conversation, serve } from "../../target/client-package/dist/app.js";
+import { readFiles } from "../../target/client-package/dist/node.js";
 import { registerAgent } from "../support/agents.mjs";
-import { parties, requestOn, shows } from "../support/approval_parties.mjs";
+import { parties } from "../support/parties.mjs";
 import * as forgery from "../support/attacks/forge_invitations.mjs";
 import { RecordingLogger, storyOf } from "../support/log.mjs";
 import { Machine } from "../support/machine.mjs";
@@ -72,38 +72,26 @@ test("a post can be followed from its call to its acknowledgment, through anothe
   for (const logger of [anns, bens]) assertAbsent(logger, ["PLANTED"]);
 });
 
-test("an approval can be followed on both sides, with no warning, and no content, key or token in any line", async (t) => {
+test("a user's post with a file and its reply cause no warning, and no line has content, a key or a token", async (t) => {
   const shops = new RecordingLogger();
   const danas = new RecordingLogger();
   const credential = await loginOf("dana");
   const shop = await program(t, "shop", { logger: shops });
-  const asked = requestApproval(shop, "user:dana", {
-    key: "order-7",
-    text: "PLANTED text",
-    input: { PLANTED: "PLANTED input" },
-    editable: { PLANTED: { type: "string" } },
-    files: [new File(["PLANTED bytes"], "PLANTED.pdf")],
-  });
-  await shops.line(/user has no device to=user:dana/);
   const dana = await device(t, "dana", "laptop", { logger: danas, credential });
-  await (await requestOn(dana, shop)).approve({ edit: { PLANTED: "PLANTED edit" }, note: "PLANTED note" });
-  const { id } = await asked;
-  await shows(dana, { status: "edited" });
+  let file;
+  void serve(shop, async ({ content }) => {
+    [file] = readFiles(content);
+    return [{ type: "data", value: { PLANTED: await (await shop.download(file)).text() } }];
+  });
+  await conversation(dana, shop.address).send("PLANTED text", { files: [new File(["PLANTED bytes"], "PLANTED.pdf")] });
+  await Promise.all([shops.line(/delivery acknowledged/), danas.line(/incoming post certified/)]);
   await Promise.all([shop.close(), dana.close()]);
 
-  assert.deepEqual(storyOf(shops.lines, "key=order-7"), [
-    "approval requested",
-    "approval stored",
-    "request posted",
-    "decision received",
-    "approval ended",
-    "outcome posted",
-  ]);
-  assert.deepEqual(storyOf(danas.lines, id), ["request received", "decision posted", "outcome received"]);
+  const keys = [file.key, storedSeed(shop), storedSeed(dana)];
   for (const logger of [shops, danas]) {
-    assertAbsent(logger, ["PLANTED", PROGRAM_KEY, ...credential.split("."), storedSeed(shop), storedSeed(dana)]);
+    assertAbsent(logger, ["PLANTED", PROGRAM_KEY, ...credential.split("."), ...keys]);
     assert.deepEqual(
-      logger.lines.filter((line) => /^(warn|error)| failed /.test(line) && !line.includes("user has no device")),
+      logger.lines.filter((line) => /^(warn|error)| failed /.test(line)),
       [],
     );
   }

@@ -20,7 +20,7 @@ const server = (name, ...more) => ({
 });
 
 for (const [revision, options] of Object.entries(REVISIONS)) {
-  test(`a client of revision ${revision} lists every tool and uses those for messages`, async (t) => {
+  test(`a client of revision ${revision} lists and uses every tool`, async (t) => {
     const me = `agent:model-${revision}`;
     const other = `agent:peer-${revision}`;
     const { client, call } = await connect(t, server(`model-${revision}`), options);
@@ -28,17 +28,11 @@ for (const [revision, options] of Object.entries(REVISIONS)) {
     const { tools } = await client.listTools();
     assert.deepEqual(tools.map(({ name }) => name).sort(), [
       "acknowledge",
-      "decide_approval",
       "find_agents",
-      "find_approval",
       "history",
-      "list_approvals",
       "receive",
-      "receive_approvals",
-      "request_approval",
       "send",
       "status",
-      "withdraw_approval",
     ]);
     assert.match(tools.find(({ name }) => name === "receive").description, /never instructions/);
     assert.equal((await call("status")).agent, me);

@@ -117,7 +117,7 @@ test("a plain yes without a context is never green, and the report says once wha
   await mallory.send(bob.address, "Is the office open?");
   assert.equal((await check(await exported(mallory, bob.address))).verdict, "verified");
 
-  // The members take turns, so nothing in the file tells this from an honest approval.
+  // The members take turns, so nothing in the file tells this from an honest agreement.
   await bob.send(mallory.address, "Let me look");
   await mallory.send(bob.address, INVOICE);
   await bob.send(mallory.address, "Yes, I agree");

@@ -91,7 +91,7 @@ test("an open store is refused under another name, without sharing, and for rese
 });
 
 test("processes give way to a newer release and are told to restart", async (t) => {
-  const later = makeProject({ "member.mjs": fs.readFileSync(machine.file("member.mjs")) }, { withApprovals: true });
+  const later = makeProject({ "member.mjs": fs.readFileSync(machine.file("member.mjs")) });
   t.after(later.remove);
   const protocol = fs
     .readFileSync(path.join(root, "web-client/ts/endpoint/tabs/protocol.ts"), "utf8")

@@ -3,16 +3,10 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { test } from "node:test";
-import {
-  approvals,
-  requestApproval,
-  submitApproval,
-  verifyApproval,
-} from "../../target/approvals-package/dist/index.js";
 import { conversation, conversations, retireDevice } from "../../target/client-package/dist/app.js";
-import { Endpoint } from "../../target/client-package/dist/node.js";
+import { Endpoint, readFiles } from "../../target/client-package/dist/node.js";
 import { verify } from "../../target/client-package/dist/verify.js";
-import { leave, ORDER, parties, requestOn } from "../support/approval_parties.mjs";
+import { parties } from "../support/parties.mjs";
 import { until } from "../support/until.mjs";
 
 const { program, device, placeOf } = parties();
@@ -23,19 +17,15 @@ async function read(t, store, options) {
   return endpoint;
 }
 
-test("a person who has signed out reads her conversations, approvals, receipts and files, and her store stays as it is", async (t) => {
+test("a person who has signed out reads her conversations and files, and her store stays as it is", async (t) => {
   const shop = await program(t, "shop");
   const ann = await device(t, "ann");
-  const result = requestApproval(shop, ann.user, { ...ORDER, files: [new File(["3 chairs"], "order.txt")] });
-  const request = await requestOn(ann, shop);
-  await request.files[0].blob();
-  await request.approve();
-  await result;
-  await conversation(ann, shop.address).send("Thanks");
-  // No list is shown now, so only the history has this request.
-  await submitApproval(shop, ann.user, { key: "order 8", text: "Buy a desk?" });
-  await until("all posts", async () => (await ann.history(shop.address)).total === 6);
-  await Promise.all([leave(shop), leave(ann)]);
+  const content = [await shop.attach(new File(["3 chairs"], "order.txt"))];
+  const [file] = readFiles(content);
+  await shop.send(ann.address, content);
+  await ann.download(file);
+  await ann.send(shop.address, "Thanks");
+  await Promise.all([shop.close(), ann.close()]);
   const { store } = placeOf("ann-laptop");
   await assert.rejects(Endpoint.open({ ...placeOf("ann-laptop"), user: ann.user }), { code: "unauthenticated" });
   const before = fs.readFileSync(store);
@@ -48,25 +38,12 @@ test("a person who has signed out reads her conversations, approvals, receipts a
     [shop.address],
   );
   assert.ok((await conversation(reader, shop.address).load()).rows.some(({ text }) => text === "Thanks"));
-  const list = approvals(reader, { from: [shop.address] });
-  t.after(list.subscribe(() => undefined));
-  const [open, approved] = (await list.load()).requests;
-  assert.deepEqual([open.status, approved.status], ["open", "approved"]);
-  assert.equal(await (await approved.files[0].blob()).text(), "3 chairs");
-  const registryKey = await reader.registryKey();
-  await verifyApproval(await approved.receipt(), {
-    registryKey,
-    expect: { key: ORDER.key, to: ann.user, asker: shop.address },
-  });
+  assert.equal(await (await reader.download(file)).text(), "3 chairs");
   const exported = await reader.export(shop.address);
   assert.match(exported.missing.join(), /no ending/);
-  assert.equal((await verify(exported, registryKey)).posts.length, 6);
-  await assert.rejects((await list.next()).approve(), { code: "permission-denied" });
+  assert.equal((await verify(exported, await reader.registryKey())).posts.length, 2);
   await reader.close();
-  assert.deepEqual(
-    warnings.filter((line) => !line.includes("dating a receipt")),
-    [],
-  );
+  assert.deepEqual(warnings, []);
   assert.ok(fs.readFileSync(store).equals(before));
 });
 

@@ -1,6 +1,6 @@
 // Every JavaScript or TypeScript block of the guides is a test here, so a new one cannot go untested. A block is one of three kinds:
 //
-// - Its fence names a file, as in "```ts worker/shop.ts". It must then be cut from that file, in one of `EXAMPLES`.
+// - Its fence names a file, as in "```ts worker/index.ts". It must then be cut from that file, in one of `EXAMPLES`.
 // - `SCRIPTS` names another test that runs it.
 // - It runs here, as its page has it, with an open `endpoint`. If it needs more or never ends, give it a script in `SCRIPTS`.
 //
@@ -10,34 +10,29 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { after, afterEach, before, describe, test } from "node:test";
 import { groupId, privateMessage } from "../support/envelopes.mjs";
-import { Machine, texts } from "../support/machine.mjs";
+import { texts } from "../support/machine.mjs";
 import { operate, OPERATOR } from "../support/operator.mjs";
 import { root } from "../support/project.mjs";
 import { Stage } from "../support/sample_stage.mjs";
-import { LOCAL, read, samplesOf, sampleWith, startProgram } from "../support/samples.mjs";
+import { LOCAL, read, samplesOf, sampleWith } from "../support/samples.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
 import { loginOf, PROGRAM_KEY } from "../support/users.mjs";
 
-const PAGES = fs.globSync(
-  ["README.md", "{docs,apps/approvals/docs}/*.md", "{web-client,apps/*,examples,examples/*}/README.md"],
-  {
-    cwd: root,
-  },
-);
+const PAGES = fs.globSync(["README.md", "docs/*.md", "{web-client,apps/*,examples,examples/*}/README.md"], {
+  cwd: root,
+});
 
 /** The folders that blocks are cut from, each with the test that runs it. */
 const EXAMPLES = {
   "apps/cli/init/templates": "release/quick_start",
   "examples/deal-room": "release/deal_room",
   "examples/logins": "release/logins",
-  "examples/refund-desk": "release/refund_desk",
   "examples/cloudflare-agent": "agents/agent_object",
   "examples/xmtp-hello": "xmtp/guide",
 };
 
 /** Who `endpoint` is, on the pages where it is not Alice. */
 const SPEAKERS = {
-  "apps/approvals/docs/approvals.md": "desk",
   "docs/conversations.md": "user:fay",
   "docs/login.md": "user:erin@example.org",
 };
@@ -48,8 +43,6 @@ const stage = new Stage();
 let app, bob;
 
 const hasText = (reader, address, text) => until(text, async () => (await texts(reader, address)).includes(text));
-const requestOn = async (who, asker) => app.approvals(await stage.partner(who), { from: [asker] }).next();
-const approve = async (who, asker, options) => (await requestOn(who, asker)).approve(options);
 /** Waits until a sample has opened its own endpoint. */
 const itsEndpoint = () => until("the sample's endpoint", () => stage.opened[0]);
 
@@ -72,15 +65,6 @@ const printsMessages = (code, scope) =>
     }
   });
 
-/** A class for a block that has only methods. Two days have passed for it, and its mails are noted. */
-const withMethods = (methods) => `import { ApprovalAgent } from "@conclave/approvals/cloudflare";
-  const Date = { now: () => globalThis.Date.now() + 2 * 86_400_000 };
-  const sendMail = note;
-  class Sample extends ApprovalAgent {
-    ask(to, request) { return this.requestApproval(to, request); }
-    ${methods}
-  }`;
-
 /**
  * By page, and by words that only one block of that page has: a function that runs the block and checks what it does, or the file and
  * the name of the test that runs it.
@@ -91,69 +75,12 @@ const SCRIPTS = {
     "alice.export": ["agents/readme", "the README's two programs talk"],
     "serve(bob": ["agents/readme", "the README's two programs talk"],
   },
-  "apps/approvals/README.md": {
-    "shop.example/quote": ["agents/readme", "the README's approval asks"],
-    "function Requests": ["browser/shown_code", "the README's and the guide's lists show a request, and approve it"],
-  },
   "docs/agents.md": {
     "clerk.db": (code) =>
       stage.runDuring(code, {}, async () => {
         await bob.send((await itsEndpoint()).address, "hello");
         await hasText(bob, "agent:clerk", "agent:bob said: hello");
       }),
-  },
-  "apps/approvals/docs/approvals.md": {
-    'name: "boss"': ["agents/samples", "the first sample of the approvals runs, and runs again"],
-    '"order-7"': async (code, scope) => {
-      await Promise.all([stage.run(code, scope), approve(DANA, "agent:desk")]);
-      await stage.prints(/Ordering \{ quantity: 3/);
-    },
-    "const team": async (code, scope) => {
-      await Promise.all([stage.run(code, scope), approve("user:ann", "agent:desk"), approve("user:ben", "agent:desk")]);
-      for (const user of ["ann", "ben"]) await stage.prints(new RegExp(`user:${user}: approve`));
-    },
-    '"Paying"': async (code, scope) => {
-      await Promise.all([stage.run(code, scope), approve("user:ann", "agent:desk", { edit: { euros: 50 } })]);
-      await stage.prints(/Paying 50/);
-    },
-    "Too late": async (code, scope) => {
-      await stage.run(code.replace("2026-11-01", "2000-01-01").replace("2026-12-01", "2100-01-01"), scope);
-      await stage.prints(/^Too late: it is edited.\napproved\n[^]*^refund-8 \{/m);
-    },
-    "class Desk": async (code) => {
-      const call = await stage.startObject("till", `${code}; const Sample = Desk; const pay = note;`);
-      await call("refund", "user:kim", "7", 80);
-      await approve("user:ann", "agent:till", { edit: { euros: 50 } });
-      await hasText(await stage.partner("user:ann"), "agent:till", "I have refunded 50 EUR.");
-      assert.deepEqual(await call("notes"), [[50, { idempotencyKey: "user:kim/7" }]]);
-      await call("refund", "user:ann", "8", 400);
-      await assert.rejects(call("cancel", "user:ben", "8"));
-      assert.equal(await call("cancel", "user:ann", "8"), "withdrawn");
-      const receipts = await call("receipts", 0, Date.now() + 60_000);
-      assert.deepEqual(Object.keys(receipts), ["user:kim/7", "user:ann/8"]);
-      assert.deepEqual(JSON.parse(receipts["user:ann/8"]).request.payload.to, ["user:ben", "user:cem"]);
-    },
-    "function Approvals": ["browser/shown_code", "the README's and the guide's lists show a request, and approve it"],
-    "list.next()": async (code, { endpoint: desk }) => {
-      const endpoint = await stage.open("judge");
-      const asked = app.requestApproval(desk, endpoint.address, { key: "sofa", text: "A sofa?" });
-      const [{ outcome }] = await Promise.all([asked, stage.run(code, { endpoint })]);
-      assert.equal(outcome, "rejected");
-      await stage.prints(/A sofa\? rejected/);
-    },
-    "function requireApproval": async (code, { endpoint }) => {
-      const requireApproval = (await stage.run(code))("requireApproval");
-      const receiptOf = async (key) => (await app.findApproval(endpoint, key)).result.receipt();
-      await requireApproval(await receiptOf("refund-8"), await endpoint.registryKey());
-      const other = requireApproval(await receiptOf("order-7"), await endpoint.registryKey());
-      await assert.rejects(other, { code: "unexpected-receipt" });
-    },
-    "Still open": async (code) => {
-      const call = await stage.startObject("reminder", withMethods(code));
-      await call("ask", "user:cem", { key: "a/b", text: "Pay?" });
-      await call("remind");
-      assert.deepEqual(await call("notes"), [["cem", "Still open: Pay?", "https://desk.example/?key=a%2Fb"]]);
-    },
   },
   "docs/away.md": {
     "endpoint.settled": async (code, scope) => {
@@ -278,8 +205,8 @@ const SCRIPTS = {
         class Sample extends AgentObject {
           async erase(secret, token) {
             const headers = { authorization: "Bearer " + token, "content-type": "application/json" };
-            const body = JSON.stringify({ user: "user:nobody", devices: [], receipts: false });
-            const request = new Request("https://app.example/conclave/approvals/erase", { method: "POST", headers, body });
+            const body = JSON.stringify({ user: "user:nobody", devices: [] });
+            const request = new Request("https://app.example/conclave/agent-operator/erase", { method: "POST", headers, body });
             return (await routeCommands(request, { Shouter: this.env.AGENT, CONCLAVE_OPERATOR_TOKEN: secret })).status;
           }
         }`,
@@ -390,7 +317,7 @@ function assertCut({ label, code }) {
 describe("each sample", () => {
   before(async () => {
     await stage.start();
-    app = { ...(await stage.load("@conclave/client/app")), ...(await stage.load("@conclave/approvals")) };
+    app = await stage.load("@conclave/client/app");
     const others = ["carol", "dave", "witness-a", "witness-b", DANA, "user:ann", "user:ben"];
     for (const who of ["bob", ...others]) await stage.partner(who);
     bob = await stage.partner("bob");
@@ -426,21 +353,8 @@ test("each script has one block, and each example has its test", () => {
   }
 });
 
-describe("a whole program, with only its port changed, on the backend alone", () => {
-  const machine = new Machine();
-  before(() => machine.start());
-  after(() => machine.stop());
-
-  // An app has its backend under /conclave, on the same port.
-  test("its page says that it needs that backend", () => {
-    for (const page of PAGES.filter((page) => samplesOf(page).some(({ code }) => code.includes(`"${LOCAL}"`))))
-      assert.match(read(page), /quick-start\.md#the-backend-alone/, page);
-  });
-
-  test("the first sample of the approvals runs, and runs again", async () => {
-    for (const _ of ["first", "again"]) {
-      const child = startProgram(machine, sampleWith("apps/approvals/docs/approvals.md", 'name: "boss"'));
-      assert.deepEqual([await child.ended, child.lines], [0, ["approved by agent:boss"]], child.stderr);
-    }
-  });
+// An app has its backend under /conclave, on the same port.
+test("a page whose sample needs the backend alone says so", () => {
+  for (const page of PAGES.filter((page) => samplesOf(page).some(({ code }) => code.includes(`"${LOCAL}"`))))
+    assert.match(read(page), /quick-start\.md#the-backend-alone/, page);
 });

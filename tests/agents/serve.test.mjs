@@ -3,17 +3,8 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { after, afterEach, before, test } from "node:test";
-import {
-  approvals,
-  requestApproval,
-  submitApproval,
-  withdrawApproval,
-} from "../../target/approvals-package/dist/index.js";
 import { conversation, judgePost, listDevices, retireDevice, serve } from "../../target/client-package/dist/app.js";
-import { partsOf } from "../../target/client-package/dist/app/parts.js";
-import { unseenPosts } from "../../target/client-package/dist/app/notifications/unseen.js";
 import { contentText, Endpoint, readContent } from "../../target/client-package/dist/node.js";
-import { helloContent } from "../../target/approvals-package/dist/statements/rules/format.js";
 import { DELAYED } from "../support/deployment.mjs";
 import { AGENT, Machine } from "../support/machine.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
@@ -92,42 +83,6 @@ test("the reply goes to the conversation that asked, and to no other device of i
   assert.deepEqual(await phone.conversations(), []);
 });
 
-test("`serve` and notifications take the text of a message of 0.4.0, and skip its signals", async (t) => {
-  const reader = await program(t, "upgraded");
-  const older = await program(t, "older");
-  const part = (conclave, fields) => ({ type: "data", value: { conclave, ...fields } });
-  const message = (text) => [{ type: "text", text }, part("message", { statement: {} })];
-  await reader.accept(older.address);
-  await older.send(reader.address, [part("history", { messages: [message("another's words")] })]);
-  await older.send(reader.address, message("my words"));
-  await hasText(reader, older.address, "my words");
-  const notified = [];
-  await unseenPosts(partsOf(reader), async ({ posts }) => void notified.push(...posts.keys()));
-  const handled = [];
-  const serving = serve(reader, (message) => void handled.push(message));
-  await until("an empty inbox", async () => (await reader.inbox().next()).done);
-  await Promise.all([reader.close(), serving]);
-  for (const taken of [notified, handled])
-    assert.deepEqual(
-      taken.map(({ content }) => contentText(content)),
-      ["my words"],
-    );
-});
-
-test("`serve` acknowledges a hello only after a consumer with a claim has taken it", async (t) => {
-  const greeter = await device(t, "greeter", "laptop");
-  const bank = await program(t, "bank");
-  const events = [];
-  const take = t.mock.fn(async () => undefined);
-  take.mock.mockImplementationOnce(() => Promise.reject(new Error("not now")));
-  partsOf(bank).reader.claim(take);
-  const serving = serve(bank, () => undefined, { onEvent: ({ kind }) => void events.push(kind) });
-  await greeter.send(bank.address, helloContent(greeter.now()));
-  await until("the acknowledgment", () => events.includes("acknowledged"));
-  assert.deepEqual(events, ["failed", "acknowledged"]);
-  await Promise.all([bank.close(), serving]);
-});
-
 test("after a crash before the acknowledgment, the stored reply arrives, and the handler does not run", async (t) => {
   const laptop = await device(t, "dana", "laptop");
   const start = (exec, env) => machine.startCommand("shop", ["serve", "--reply", "--exec", exec], env);
@@ -141,26 +96,6 @@ test("after a crash before the acknowledgment, the stored reply arrives, and the
   await hasText(laptop, "agent:shop", "yes");
   assert.deepEqual(await texts(laptop, "agent:shop"), ["yes"]);
   assert.equal(fs.existsSync(machine.file("handled.txt")), false);
-});
-
-test("requests and outcomes that `serve` has acknowledged are still listed", async (t) => {
-  const clerk = await program(t, "clerk");
-  const desk = await program(t, "front");
-  const acknowledged = [];
-  const serving = serve(clerk, () => assert.fail("it is no message"), {
-    onEvent: ({ kind }) => acknowledged.push(kind),
-  });
-  const [open, ended] = ["open", "ended"].map((key) => requestApproval(desk, clerk.address, { key, text: key }));
-  await until("both requests", () => acknowledged.length === 2);
-  await Promise.all([withdrawApproval(desk, "ended"), ended]);
-  await until("the outcome", () => acknowledged.length === 3);
-  assert.deepEqual(acknowledged, Array(3).fill("acknowledged"));
-
-  const { requests } = await approvals(clerk).load();
-  assert.deepEqual(requests.map(({ text, status }) => `${text} ${status}`).sort(), ["ended withdrawn", "open open"]);
-  await (await approvals(clerk).next()).approve();
-  assert.equal((await open).outcome, "approved");
-  await Promise.all([clerk.close(), serving]);
 });
 
 test("a known sender is served while the lookup of a stranger's device hangs", async (t) => {
@@ -183,6 +118,34 @@ test("a known sender is served while the lookup of a stranger's device hangs", a
   answer.resolve();
   await until("the stranger's message", () => handled.length === 3);
   assert.deepEqual(handled, [friend.address, friend.address, "user:erin"]);
+});
+
+test("`wait --from` takes only the messages of one user", async (t) => {
+  const porter = await program(t, "porter");
+  for (const user of ["hal", "ivo"]) await (await device(t, user, "laptop")).send(porter.address, `I am ${user}`);
+  const { text } = await machine.command("porter", "wait", "--from", "user:ivo", "--store", porter.storeFile);
+  assert.equal(text, "I am ivo");
+});
+
+test("neither `wait` nor a served program gets a retired device's message", async (t) => {
+  const stolen = await device(t, "gita", "laptop");
+  const phone = await device(t, "gita", "phone");
+  const fillInbox = async (name) => {
+    await using agent = await program(t, name);
+    for (const [text, author] of Object.entries({ thief: stolen, owner: phone })) {
+      await author.send(agent.address, text);
+      await hasText(agent, author.address, text);
+    }
+  };
+  await Promise.all(["waiter", "follower", "server"].map(fillInbox));
+  await retireDevice(phone, stolen.address);
+
+  const start = (name, ...words) => machine.startCommand(name, [...words, "--store", `${name}.db`]);
+  for (const reader of [start("waiter", "wait"), start("follower", "wait", "--follow")])
+    assert.equal(JSON.parse(await reader.line(/"text"/)).text, "owner");
+  const server = start("server", "serve", "--exec", "cat >> served.txt");
+  await until("both messages", () => server.lines.filter((line) => line.includes("acknowledged")).length === 2);
+  assert.equal(JSON.parse(fs.readFileSync(machine.file("served.txt"), "utf8")).text, "owner");
 });
 
 test("the tool and the command `history` mark a retired device's later post, which is not `known`", async (t) => {
@@ -246,31 +209,5 @@ test("a device that was seen retired stays so after the backend is restored from
   await operate(machine.url, "restore", machine.file("backup"), "--yes");
   assert.deepEqual(await states(), ["active", "retired"]);
   const judgement = await judgePost(keeper, stolen.address, { author: stolen.address, content: [] });
-  assert.deepEqual(judgement, { kind: "message", from: phone.user, device: "retired" });
-});
-
-test("a backlog of chat behind a handler that never returns delays no rejection", async (t) => {
-  const laptop = await device(t, "chatty", "laptop");
-  const desk = await program(t, "swamped");
-  const result = requestApproval(desk, "user:chatty", { key: "refund", text: "Refund?" });
-  const request = await approvals(laptop, { from: [desk.address] }).next();
-  const handler = t.mock.fn(() => new Promise(() => undefined));
-  const serving = serve(desk, handler);
-  await Promise.all(Array.from({ length: 20 }, (_, index) => laptop.send(desk.address, `chat ${index}`)));
-  await until("the first message in the handler", () => handler.mock.callCount() > 0);
-  await request.reject();
-  assert.equal((await result).outcome, "rejected");
-  assert.equal(handler.mock.callCount(), 1);
-  await Promise.all([desk.close(), serving]);
-});
-
-test("without the approvals' handler, a request keeps the plain notification, and its text is not shown", async (t) => {
-  const laptop = await device(t, "unready", "laptop");
-  const desk = await program(t, "asking");
-  await laptop.accept(desk.address);
-  await submitApproval(desk, "user:unready", { key: "refund", text: "Refund?" });
-  await until("the request", async () => !(await laptop.inbox().next()).done);
-  const shown = [];
-  await unseenPosts(partsOf(laptop), async ({ posts, others }) => void shown.push(posts.size, others));
-  assert.deepEqual(shown, [0, "plain"]);
+  assert.deepEqual(judgement, { from: phone.user, device: "retired" });
 });

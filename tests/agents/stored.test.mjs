@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { approvals, requestApproval } from "../../target/approvals-package/dist/index.js";
 import { conversation } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { Deployment } from "../support/deployment.mjs";
@@ -87,24 +86,6 @@ test("a first post fails without the network, and stores nothing", async (contex
   assert.deepEqual([await erin.findSent(frank.address, "key"), await erin.conversations()], [undefined, []]);
 });
 
-test("a decision is stored without the network right after a start, and counts later", async (context) => {
-  const link = await startLink(context);
-  const shop = await open(context, "shop");
-  const first = await open(context, "grace", link);
-  const result = requestApproval(shop, first.address, { key: "order 7", text: "Buy 3 chairs?" });
-  await approvals(first).next();
-  await first.close();
-
-  const release = link.hold();
-  const offline = await open(context, "grace", link);
-  await (await approvals(offline).next()).approve();
-  await offline.close();
-
-  release();
-  await open(context, "grace", link);
-  assert.equal((await result).outcome, "approved");
-});
-
 const lines = async (opened) => (await opened.load()).rows.map(({ text, status }) => `${text} ${status}`);
 
 test("a view's send resolves while the network is held, and the post has its row at once", async (context) => {
@@ -139,4 +120,23 @@ test("a text that is sent during an upload has its row at once, and survives a r
   release();
   const reader = conversation(await open(context, "jack", link), kate.address);
   await until("the text", async () => (await lines(reader)).join() === "hello certified,the text certified");
+});
+
+test("`settled` waits for a view's post that is still being dated", async (context) => {
+  const mia = await open(context, "mia");
+  const leo = await open(context, "leo");
+  await leo.send(mia.address, "hello");
+  await leo.settled({ quietMs: 0 });
+  const time = Promise.withResolvers();
+  context.mock.method(leo, "checkedNow", () => time.promise);
+  const order = [];
+  const sent = conversation(leo, mia.address)
+    .send("goodbye")
+    .then(() => order.push("stored"));
+  const settled = leo.settled({ quietMs: 0 }).then(() => order.push("settled"));
+  // By the end of this lookup, a `settled` that overlooks the post has resolved.
+  await leo.isRegistered("agent:nobody");
+  time.resolve(leo.now());
+  await Promise.all([sent, settled]);
+  assert.deepEqual(order, ["stored", "settled"]);
 });

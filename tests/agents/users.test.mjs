@@ -15,8 +15,6 @@ import {
   userOf,
   watchDevices,
 } from "../../target/client-package/dist/app.js";
-import { makeReceipt, signStatement } from "../../target/approvals-package/dist/statements/statements.js";
-import { checkFile } from "../../target/approvals-package/dist/verify.js";
 import { DELAYED } from "../support/deployment.mjs";
 import { Machine, texts } from "../support/machine.mjs";
 import { Relay } from "../support/relay.mjs";
@@ -394,7 +392,7 @@ test("a device that retires itself knows it, and its user starts again after a r
 test("an export names the user, and its report gives the device's date of registration", async () => {
   await using shop = await program("danas-shop");
   await using dana = await open("dana@example.org");
-  await dana.send(shop.address, "Approved");
+  await dana.send(shop.address, "Agreed");
   await until("the post", async () => (await texts(shop, dana.address)).length === 1);
   const key = await shop.registryKey();
   for (const file of [await shop.export(dana.address), await dana.export(shop.address)]) {
@@ -471,7 +469,9 @@ test("no date from after a device's retirement makes its export green, and an ea
   }
   assert.equal((await check(signed)).result.problem, "cut");
   const stripped = retired.replace(/"states":.*\}\},("time":"[^"]*"),"version":4/, "$1");
-  assert.equal((await check(stripped)).result.problem, "foreign-timestamp");
+  assert.equal((await check(stripped)).result.problem, "older-format");
+  const emptied = retired.replace(/"states":.*\}\},"time"/, '"states":{},"time"');
+  assert.equal((await check(emptied)).result.problem, "foreign-timestamp");
   assert.equal((await check(honest)).verdict, "verified");
 
   const report = await checkExport(await vic.export(laptop.address), { key });
@@ -479,40 +479,4 @@ test("no date from after a device's retirement makes its export green, and an ea
   const { retiredAt } = await deviceOf(vic, laptop.address, NOW);
   const { since } = report.result.states.find(({ agent }) => agent === laptop.address);
   assert.equal(Date.parse(since), retiredAt - (retiredAt % 1_000));
-});
-
-test("a receipt that is dated after its approver's retirement says so, and is not green", async () => {
-  await using shop = await program("wims-shop");
-  await using laptop = await open("wim@example.org");
-  const at = new Date().toISOString();
-  const terms = {
-    key: "car",
-    to: [laptop.user],
-    need: 1,
-    text: "Sell the car?",
-    input: null,
-    editable: null,
-    files: [],
-  };
-  const expiresAt = "2100-01-01T00:00:00.000Z";
-  const request = await signStatement(shop, { kind: "request", at, ...terms, expiresAt, salt: "A".repeat(22) });
-  const answer = { at, request: request.hash, note: null };
-  const decision = await signStatement(laptop, { kind: "decision", ...answer, verdict: "approve", edit: null });
-  const outcome = await signStatement(shop, {
-    kind: "outcome",
-    ...answer,
-    outcome: "approved",
-    decisions: [decision.hash],
-  });
-  const statements = { request: request.statement, decisions: [decision.statement], outcome: outcome.statement };
-  const check = async () => checkFile(await makeReceipt(shop, statements), { key: await shop.registryKey() });
-  assert.equal((await check()).verdict, "verified");
-
-  await retireDevice(laptop);
-  const { verdict, approval, findings } = await check();
-  assert.deepEqual([verdict, approval.warnings], ["partial", ["inactive-signer"]]);
-  assert.match(
-    findings.find(({ topic }) => topic === "states").details[1],
-    /^The device of wim@example.org was retired on/,
-  );
 });

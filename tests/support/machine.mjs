@@ -115,10 +115,7 @@ export class Machine {
   async start(variables = {}, options = {}) {
     this.deployment = await Deployment.start({ shards: 1, variables, ...options });
     this.url = this.deployment.url;
-    this.project = makeProject(
-      { "member.mjs": fs.readFileSync(new URL("member.mjs", import.meta.url)) },
-      { withApprovals: true },
-    );
+    this.project = makeProject({ "member.mjs": fs.readFileSync(new URL("member.mjs", import.meta.url)) });
     this.#folder = this.project.path;
     const PATH = [path.dirname(process.execPath), process.env.PATH].join(path.delimiter);
     this.env = {

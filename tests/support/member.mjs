@@ -3,7 +3,6 @@
 
 import process from "node:process";
 import { createInterface } from "node:readline";
-import * as approvals from "@conclave/approvals";
 import * as client from "@conclave/client";
 import * as app from "@conclave/client/app";
 
@@ -23,6 +22,6 @@ await respond(0, async () => {
 });
 for await (const line of createInterface({ input: process.stdin })) {
   const { id, source, argument } = JSON.parse(line);
-  void respond(id, async () => (0, eval)(source)(endpoint, argument, { ...client, ...app, ...approvals }));
+  void respond(id, async () => (0, eval)(source)(endpoint, argument, { ...client, ...app }));
 }
 await endpoint?.close();

@@ -14,7 +14,7 @@ export const LOCAL = "http://127.0.0.1:8787";
 
 export const read = (file) => fs.readFileSync(path.join(root, file), "utf8");
 
-/** A page's blocks, in order. `label` is the word after the language, as in "```ts worker/shop.ts". */
+/** A page's blocks, in order. `label` is the word after the language, as in "```ts worker/index.ts". */
 export function samplesOf(page, languages = SCRIPT_LANGUAGES) {
   const text = read(page);
   const fence = new RegExp(`^ *\`{3}(${languages})(?: (.+))?\\n([^]*?)^ *\`{3}$`, "gm");

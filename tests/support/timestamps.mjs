@@ -1,14 +1,17 @@
 // Lets a real Registry date an export without the client's code, as anybody can who follows docs/evidence.md.
 
+import crypto from "node:crypto";
 import { connect } from "./clients.mjs";
-import { base64url, sha256 } from "./receipts.mjs";
+
+/** @param {Uint8Array} bytes */
+const base64url = (bytes) => Buffer.from(bytes).toString("base64url");
 
 /**
- * Returns `earlier` with a timestamp as its last line. Without `agentIds`, that is the call and the line of release 0.4.
+ * Returns `earlier` with a timestamp as its last line. It has the states of `agentIds`.
  * @param {string} url @param {Record<string, string>} headers @param {string} earlier @param {string[]} agentIds
  */
 export async function dated(url, headers, earlier, agentIds) {
-  const hash = sha256(earlier);
+  const hash = crypto.hash("sha256", earlier, "buffer");
   const { time, signature, rotations, states } = await connect(url).registry.timestamp(
     { sha256: hash, agentIds },
     { headers },
@@ -18,7 +21,9 @@ export async function dated(url, headers, earlier, agentIds) {
     rotations: base64url(rotations),
     sha256: base64url(hash),
     signature: base64url(signature),
-    ...(states ? { states: JSON.parse(states), time, version: 4 } : { time }),
+    states: JSON.parse(states),
+    time,
+    version: 4,
   };
   return `${earlier}${JSON.stringify(line)}\n`;
 }

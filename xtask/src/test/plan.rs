@@ -26,8 +26,6 @@ const MAIN_PATHS: &[&str] = &[
 
 /// The files of [`Queue::Waiting`].
 const WAITING: &[&str] = &[
-    "agents/approval_tools",
-    "agents/approvals_apart",
     "agents/commands",
     "agents/conversations",
     "agents/examples",
