@@ -67,6 +67,18 @@ interface Row {
   readonly problem?: { readonly code: ErrorCode; readonly message: string } | undefined;
 }
 
+const newRow = (): Row => ({
+  id: random(),
+  secret: random(),
+  signingKey: random(),
+  phase: "absent",
+  round: 0,
+  epoch: 0,
+  firstRound: 0,
+  count: 0,
+  unsure: [],
+});
+
 /** The round in which each topic was last subscribed to. */
 export type Rounds = ReadonlyMap<string, number>;
 
@@ -116,11 +128,7 @@ export class Recipient {
   /** Without a stored row, draws the id and the secrets (PUSH-201). */
   constructor(stored: string | undefined, deps: Dependencies) {
     this.#deps = deps;
-    this.#row = {
-      ...{ id: random(), secret: random(), signingKey: random(), phase: "absent" },
-      ...{ round: 0, epoch: 0, firstRound: 0, count: 0, unsure: [] },
-      ...JSON.parse(stored ?? "{}"),
-    };
+    this.#row = stored === undefined ? newRow() : JSON.parse(stored);
   }
 
   /** It changes whenever all subscriptions must be made again. */
