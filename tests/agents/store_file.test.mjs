@@ -24,8 +24,8 @@ before(() => machine.start());
 afterEach(() => machine.stopChildren());
 after(() => machine.stop());
 
-const openOffline = (store, release = Endpoint) =>
-  release.open({ url: "http://127.0.0.1:1", name: "alice", store, confirmAddress: true });
+const OFFLINE = { url: "http://127.0.0.1:1", name: "alice", confirmAddress: true };
+const openOffline = (store, release = Endpoint) => release.open({ ...OFFLINE, store });
 
 /** Writes the recorded store to a file, and returns its path. */
 function recordedFile(name, change = () => undefined) {
@@ -130,24 +130,28 @@ describe("an invented next release", () => {
   });
 });
 
+const VALUES_VERSION_KEY = `x'${Buffer.from(encodeKey(["note-version"])).toString("hex")}'`;
+const setValuesVersion = (file, version) =>
+  execute(file, `REPLACE INTO local VALUES (${VALUES_VERSION_KEY}, CAST('{"version":${version}}' AS BLOB))`);
+const setLayout = (file, layout) =>
+  execute(file, `UPDATE schema_meta SET value = CAST(json_set(CAST(value AS TEXT), '$.version', ${layout}) AS BLOB)`);
+
 for (const [what, code, damage] of [
   [
     "another program's database",
     "incompatible",
     (file) => execute(file, "PRAGMA application_id = 7; PRAGMA journal_mode = DELETE"),
   ],
+  ["a newer release's store", "newer-schema", (file) => setLayout(file, 99)],
+  ["a store with a newer release's values", "newer-schema", (file) => setValuesVersion(file, 99)],
+  ["a store from before the baseline", "pre-reset", (file) => setLayout(file, 6)],
+  ["a store with values from before the baseline", "pre-reset", (file) => setValuesVersion(file, 4)],
   [
-    "a newer release's store",
-    "newer-schema",
-    (file) =>
-      execute(file, "UPDATE schema_meta SET value = CAST(json_set(CAST(value AS TEXT), '$.version', 99) AS BLOB)"),
-  ],
-  [
-    "a store with a newer release's values",
-    "newer-schema",
+    "an old store whose values have no version",
+    "pre-reset",
     (file) => {
-      const key = Buffer.from(encodeKey(["note-version"])).toString("hex");
-      execute(file, `REPLACE INTO local VALUES (x'${key}', CAST('{"version":99}' AS BLOB))`);
+      setLayout(file, 4);
+      execute(file, `DELETE FROM local WHERE key = ${VALUES_VERSION_KEY}`);
     },
   ],
   ["a key without its history", "agent-lost", (file) => execute(file, "DROP TABLE certified_records")],
@@ -158,6 +162,7 @@ for (const [what, code, damage] of [
     damage(store);
     const bytes = fs.readFileSync(store);
     await assert.rejects(openOffline(store), { name: "ConclaveError", code });
+    await assert.rejects(Endpoint.open({ ...OFFLINE, store, readOnly: true }), { code });
     assert.equal(await Endpoint.inspect({ store }).catch((error) => error.code), code);
     assert.ok(fs.readFileSync(store).equals(bytes));
   });

@@ -1,5 +1,5 @@
-// Migrations that are killed half way, in a file and in a Durable Object: the real one from layout 5, and an invented one that
-// rewrites rows. `browser/store_migration.test.mjs` does the same in IndexedDB.
+// The migrations of an invented next release, killed half way, in a file and in a Durable Object.
+// `browser/store_migration.test.mjs` does the same in IndexedDB.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -16,18 +16,27 @@ import { temporaryFolder } from "../support/deployment.mjs";
 import { texts } from "../support/machine.mjs";
 import { writeNextRelease } from "../support/next_release.mjs";
 import { root } from "../support/project.mjs";
-import { recordedStore, rowsOf, withManyCursors } from "../support/stores.mjs";
+import { recordedStore, rowsOf, withManyCursors, withoutTombstones } from "../support/stores.mjs";
 
 const POSTS = ["one", "two", "three", "four"];
 const OFFLINE = { url: "http://127.0.0.1:1", name: "alice", confirmAddress: true };
 
 const folder = temporaryFolder();
-const [THIS, NEXT] = ["this", "next"].map((name) => path.join(folder.path, name));
-before(() => {
-  fs.cpSync(path.join(root, "target/client-package"), THIS, { recursive: true });
+const NEXT = path.join(folder.path, "next");
+const NEXT_ENTRY = pathToFileURL(path.join(NEXT, "dist/node.js")).href;
+let Next;
+before(async () => {
   writeNextRelease(NEXT);
+  Next = (await import(NEXT_ENTRY)).Endpoint;
 });
 after(folder.remove);
+
+/** The recorded store, with values that the next release migrates. */
+function storeWithDrafts(drafts) {
+  const content = recordedStore();
+  content.stores.local.push(...drafts.map((draft, at) => [["note", `drafts/${at}`], JSON.stringify(draft)]));
+  return content;
+}
 
 describe("in a file", () => {
   function fileOf(name, content) {
@@ -55,62 +64,67 @@ describe("in a file", () => {
     await (await (await import(entry)).Endpoint.open(options)).close();
   };
 
-  const entryOf = (release) => pathToFileURL(path.join(release, "dist/node.js")).href;
-
-  function kill(release, store, fatalCommit) {
-    const script = `(${openAndDie})(${JSON.stringify([entryOf(release), { ...OFFLINE, store }, fatalCommit])})`;
+  function kill(store, fatalCommit) {
+    const script = `(${openAndDie})(${JSON.stringify([NEXT_ENTRY, { ...OFFLINE, store }, fatalCommit])})`;
     const { signal, stderr } = spawnSync(process.execPath, ["-e", script], { encoding: "utf8" });
     assert.equal(signal, "SIGKILL", stderr);
   }
 
-  async function postsIn(store, release = Endpoint) {
-    await using endpoint = await release.open({ ...OFFLINE, store });
+  async function postsIn(store) {
+    await using endpoint = await Next.open({ ...OFFLINE, store });
     return await texts(endpoint, "agent:bob");
   }
 
   // CONV-G14
-  test("a store of layout 5 gets the new table, whichever commit of its migration is killed", async () => {
+  test("a store gets a new table, whichever commit of its migration is killed", async () => {
     const seen = [];
-    // Two commits make the backup, and one migrates. Then the agent starts.
-    for (const fatalCommit of [1, 2, 3, 4]) {
-      const store = fileOf(`real-${fatalCommit}`, recordedStore(5));
-      kill(THIS, store, fatalCommit);
-      seen.push(await Endpoint.inspect({ store }));
+    // Two commits make the backup, one adds the table, and one rewrites the rows. Then the agent starts.
+    for (const fatalCommit of [1, 2, 3, 4, 5]) {
+      const store = fileOf(`killed-${fatalCommit}`, withoutTombstones(recordedStore()));
+      kill(store, fatalCommit);
+      seen.push(await Next.inspect({ store }));
       assert.deepEqual(await postsIn(store), POSTS);
       assert.equal(count(store, "tombstones"), 0);
     }
-    assert.deepEqual(seen, ["migrate", "migrate", "migrate", "reopen"]);
+    assert.deepEqual(seen, ["migrate", "migrate", "migrate", "migrate", "reopen"]);
   });
 
-  test("an opening for reading only shows a store of layout 5, and leaves it so", async () => {
-    const store = fileOf("read", recordedStore(5));
-    await using endpoint = await Endpoint.open({ ...OFFLINE, store, readOnly: true });
+  test("an opening for reading only migrates its snapshot, and leaves the store as it is", async () => {
+    const store = fileOf("read", storeWithDrafts(["Dear Bob"]));
+    const bytes = fs.readFileSync(store);
+    await using endpoint = await Next.open({ ...OFFLINE, store, readOnly: true });
     assert.deepEqual(await texts(endpoint, "agent:bob"), POSTS);
-    assert.equal(await Endpoint.inspect({ store }), "migrate");
+    assert.deepEqual(await endpoint.values.get("drafts/0"), { words: ["Dear", "Bob"] });
+    assert.ok(fs.readFileSync(store).equals(bytes));
+  });
+
+  test("a value that cannot be migrated is named, and the opening frees the store", async () => {
+    const store = fileOf("unreadable", storeWithDrafts(["Dear Bob", 7]));
+    for (const _ of ["first", "again"])
+      await assert.rejects(postsIn(store), { code: "migration-failed", message: /drafts\/1/ });
   });
 
   // CONV-G14
   test("a killed rewrite is continued or undone, and the older release refuses the store meanwhile", async () => {
-    const { Endpoint: Next } = await import(entryOf(NEXT));
     const content = withManyCursors(recordedStore());
     const store = fileOf("rewritten", content);
-    kill(NEXT, store, 5);
+    kill(store, 5);
     assert.equal(count(store, "transport_cursors"), content.stores.transport_cursors.length - 64);
     assert.deepEqual([await Endpoint.inspect({ store }), await Next.inspect({ store })], ["newer-schema", "migrate"]);
     await Next.restore({ store });
     assert.equal(count(store, "transport_cursors"), content.stores.transport_cursors.length);
     assert.equal(await Endpoint.inspect({ store }), "reopen");
 
-    kill(NEXT, store, 6);
-    assert.deepEqual(await postsIn(store, Next), POSTS);
+    kill(store, 6);
+    assert.deepEqual(await postsIn(store), POSTS);
     assert.equal(count(store, "transport_cursors"), 0);
   });
 });
 
 describe("in a Durable Object", () => {
-  /** Starts the Worker on a release, with an object `alice` whose store has `content`. Its rows have no summaries, so it shows no history. */
-  async function objectWith(t, release, content) {
-    const entry = path.join(release, "dist/migrating.js");
+  /** Starts the Worker, with an object `alice` whose store has `content`. Its rows have no summaries, so it shows no history. */
+  async function objectWith(t, content) {
+    const entry = path.join(NEXT, "dist/migrating.js");
     fs.copyFileSync(path.join(root, "tests/support/agent_objects/migrating.js"), entry);
     const objects = await new AgentObjects().listen();
     t.after(() => objects.stop());
@@ -126,8 +140,8 @@ describe("in a Durable Object", () => {
   }
 
   // CONV-G14
-  test("a store of layout 5 gets the new table after a reset, and its history is neither read nor copied", async (t) => {
-    const { call, killIn } = await objectWith(t, THIS, recordedStore(5));
+  test("a store gets a new table after a reset, and its history is neither read nor copied", async (t) => {
+    const { call, killIn } = await objectWith(t, withoutTombstones(recordedStore()));
     await killIn(1);
     assert.equal(await call("rows", "tombstones"), null);
     assert.deepEqual(await call("open"), [
@@ -145,7 +159,7 @@ describe("in a Durable Object", () => {
   // CONV-G14
   test("a rewrite keeps its finished pages across resets", async (t) => {
     const content = withManyCursors(recordedStore());
-    const { call, killIn } = await objectWith(t, NEXT, content);
+    const { call, killIn } = await objectWith(t, content);
     const rewritten = async () =>
       content.stores.transport_cursors.length - (await call("rows", "transport_cursors")).length;
     for (const rows of [64, 128]) {
@@ -156,16 +170,14 @@ describe("in a Durable Object", () => {
     assert.equal(await rewritten(), content.stores.transport_cursors.length);
   });
 
-  test("the many values of 0.4.0's threads are deleted in pages, across a reset", async (t) => {
-    const content = recordedStore(6);
-    const values = Array.from({ length: 20_000 }, (_, at) => [["note", `threads/of/a/messages/${at}`], '"old"']);
-    const stores = { ...content.stores, local: [...content.stores.local, ...values] };
-    const { call, killIn } = await objectWith(t, THIS, { ...content, stores });
-    const left = async () => (await call("rows", "local")).filter((text) => text === '"old"').length;
-    await killIn(310);
-    const afterReset = await left();
-    assert.ok(afterReset > 0 && afterReset < 900, `${afterReset} are left`);
+  test("a migration of values keeps its finished pages across a reset", async (t) => {
+    const drafts = Array(900).fill("old");
+    const { call, killIn } = await objectWith(t, storeWithDrafts(drafts));
+    const migrated = async () => (await call("rows", "local")).filter((text) => text === '{"words":["old"]}').length;
+    await killIn(12);
+    const afterReset = await migrated();
+    assert.ok(afterReset > 0 && afterReset < drafts.length, `${afterReset} are migrated`);
     await call("open");
-    assert.equal(await left(), 0);
+    assert.equal(await migrated(), drafts.length);
   });
 });

@@ -1,4 +1,4 @@
-// Tests migrations, their backups and `Endpoint.restore` in a real browser: from layout 5, and to an invented next release.
+// Tests migrations, their backups and `Endpoint.restore` in a real browser, with an invented next release.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
@@ -16,7 +16,7 @@ import {
   texts,
   withStore,
 } from "../support/store_page.mjs";
-import { LAYOUT, withManyCursors } from "../support/stores.mjs";
+import { LAYOUT, withManyCursors, withoutTombstones } from "../support/stores.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
 
@@ -61,9 +61,10 @@ describe("a store's migration in a browser", () => {
   }
 
   // CONV-G14
-  test("a store of layout 5 gets the new table, also if a page closes during the migration", async () => {
-    const before = browserStore(5);
-    const opened = await closeInTransaction(await withStore(suite, before), 1);
+  test("a store gets a new table, also if a page closes during the migration", async () => {
+    const before = withoutTombstones(browserStore());
+    const opened = await closeInTransaction(await inNextRelease(before), 1);
+    await loadNextRelease(opened);
     assert.deepEqual(await dump(opened), before);
     assert.equal(await inspect(opened), "migrate");
     assert.equal((await open(opened)).code, undefined);

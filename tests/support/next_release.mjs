@@ -1,5 +1,5 @@
-// The client of an invented next release, which migrates the stores of this one. `cargo xtask build store-suite` builds
-// its wasm module. Everything else is the package.
+// The client of an invented next release, which migrates the stores of this one. `cargo xtask build store-suite` builds its wasm
+// module, with the migration in `NEXT_LAYOUTS`. Everything else is a copy of the package, so no shipped code has a switch for tests.
 
 /** @import { Page } from "playwright-core" */
 import fs from "node:fs";
@@ -13,6 +13,9 @@ const REPLACED = {
   [GLUE]: path.join(TARGET, "store-suite/index.js"),
   [MODULE]: path.join(TARGET, "store-suite/index_bg.wasm"),
 };
+
+/** It fails for a value that is no text, so also for one that it has migrated before. */
+const VALUE_MIGRATION = `{ prefix: "drafts/", writesFor: (key, text) => [[key, { words: text.split(" ") }]] }`;
 
 /**
  * Makes `/client/index.js` the next release in a page that has not imported it yet.
@@ -33,13 +36,14 @@ export async function loadNextRelease(page) {
 }
 
 /**
- * Writes the next release's package to `folder`.
+ * Writes the next release's package to `folder`. It also migrates the values.
  * @param {string} folder
  */
 export function writeNextRelease(folder) {
   fs.cpSync(path.join(TARGET, "client-package"), folder, { recursive: true });
   /** @param {string} name */
   const inDist = (name) => path.join(folder, "dist", name);
+  fs.appendFileSync(inDist("rules/value_migrations.js"), `\nVALUE_MIGRATIONS.push(${VALUE_MIGRATION});`);
   fs.copyFileSync(REPLACED[MODULE], inDist(MODULE));
   fs.copyFileSync(REPLACED[GLUE], inDist("suite.js"));
   // Unlike the package, it has one instance for all openings.

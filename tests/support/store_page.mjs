@@ -6,7 +6,7 @@
 /** @import { Suite } from "./suite.mjs" */
 import assert from "node:assert/strict";
 import { createCipheriv } from "node:crypto";
-import { LAYOUT, recordedStore, storesInPage } from "./stores.mjs";
+import { recordedStore, storesInPage } from "./stores.mjs";
 
 /** An unreachable address, for opening a store offline. */
 export const NOWHERE = "http://127.0.0.1:1";
@@ -18,8 +18,8 @@ export const STORE_AND_KEY = [STORE, `${STORE} key`];
 const WRAPPING_KEY = Buffer.alloc(32, 1);
 
 /** The recorded store as a browser keeps it: with its seed encrypted. */
-export function browserStore(layout = LAYOUT) {
-  const content = recordedStore(layout);
+export function browserStore() {
+  const content = recordedStore();
   const row = content.stores.local.find(([key]) => String(key) === "agent");
   assert.ok(row, "the recorded store has an agent");
   const agent = JSON.parse(row[1]);

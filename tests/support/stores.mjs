@@ -14,8 +14,8 @@ export const LAYOUT = 7;
  * Alice's store: four certified posts with bob, and one post that was still on its way. Its seed is not encrypted.
  * @returns {Content}
  */
-export const recordedStore = (layout = LAYOUT) =>
-  JSON.parse(fs.readFileSync(new URL(`../fixtures/store_v${layout}.json`, import.meta.url), "utf8"));
+export const recordedStore = () =>
+  JSON.parse(fs.readFileSync(new URL(`../fixtures/store_v${LAYOUT}.json`, import.meta.url), "utf8"));
 
 /**
  * The rows of a database, as the changes that write them.
@@ -32,6 +32,15 @@ export const rowsOf = ({ stores }) =>
  */
 export function withManyCursors(content) {
   for (let number = 0; number < 200; number += 1) content.stores.transport_cursors.push([["old", number], "no cursor"]);
+  return content;
+}
+
+/**
+ * Removes the table that the invented next release adds.
+ * @param {Content} content
+ */
+export function withoutTombstones(content) {
+  delete content.stores.tombstones;
   return content;
 }
 

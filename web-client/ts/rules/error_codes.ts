@@ -224,8 +224,8 @@ export type ErrorCode =
    */
   | "newer-schema"
   /**
-   * A release from before the migration baseline wrote this store. It was not touched. Final: open it with an earlier
-   * release first, which migrates it.
+   * The store is older than any that this release opens. It was not touched. Final: keep it, and open it with the release
+   * that wrote it.
    */
   | "pre-reset"
   /** The database is not a Conclave store. It was not touched. Final: open with another `storageName`. */

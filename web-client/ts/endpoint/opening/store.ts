@@ -11,7 +11,7 @@ import { readValues } from "../host/keys/tables.js";
 import { selectHost } from "../host/select.js";
 import { loadStoreCore } from "../host/store_core.js";
 import { storeDatabases } from "./store_databases.js";
-import { isNewer, readValuesVersion } from "../owner/values_version.js";
+import { readValuesVersion, refusalOf } from "../owner/values_version.js";
 import { baseAddress } from "../transport/address.js";
 import type { Credential } from "../transport/credential.js";
 import type { HttpOptions } from "../transport/http_options.js";
@@ -72,7 +72,8 @@ export class SelectedStore implements Store {
 
   async inspect(): Promise<StoreInspection> {
     const [host, name] = await this.#find(identify);
-    if (isNewer(await readValuesVersion(host, name))) return "newer-schema";
+    const refusal = refusalOf(await readValuesVersion(host, name));
+    if (refusal !== undefined) return refusal.code;
     const module = await loadStoreCore(host, this.#options.wasm);
     return module.inspect(name).catch(throwFromCore);
   }

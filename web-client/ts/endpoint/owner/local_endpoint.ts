@@ -28,7 +28,7 @@ import type { OpeningListener } from "./early_reads.js";
 import { EventHub } from "./event_hub.js";
 import { withStoreNamed } from "./name_taken.js";
 import { listValues, type RawValue, readValue, writeValue } from "./value_rows.js";
-import { isCurrent, isNewer, migrateValues, newerValues, readValuesVersion } from "./values_version.js";
+import { isCurrent, migrateValues, readValuesVersion, refusalOf } from "./values_version.js";
 import { OpenedReports } from "./opened_reports.js";
 import { PushReconciler } from "./push/reconciler.js";
 import type { Target } from "./push/recipient.js";
@@ -248,7 +248,8 @@ export async function openLocalEndpoint(
     Promise.all([loadStoreCore(host, wasm), readValuesVersion(host, store)]),
     signal,
   );
-  if (isNewer(values)) throw newerValues(values);
+  const refusal = refusalOf(values);
+  if (refusal !== undefined) throw new ConclaveError(refusal.code, refusal.message);
   const log = connection.log.child(settings.user ?? name);
   const events = new EventHub(host, store, onOpening, log, settings.readsEarly && isCurrent(values));
   const backlogBytes = host.lazy && OBJECT_BACKLOG_BYTES;

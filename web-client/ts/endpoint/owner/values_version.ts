@@ -1,11 +1,16 @@
 /**
  * The package keeps its own state as JSON in `Endpoint.values`, and the format can change between releases. So a store records the version
- * of its values. A higher one is refused before the store opens. A lower one is migrated before any tab can read a value: in pages, each in
- * one commit with a cursor, so the next `Endpoint.open` continues after a crash.
+ * of its values. A version that this release cannot migrate is refused before the store opens. Migrations run before any tab can read a
+ * value: in pages, each in one commit with a cursor, so the next `Endpoint.open` continues after a crash.
  */
 import { ConclaveError } from "../../rules/errors.js";
 import { describeError } from "../../rules/util/foreign_error.js";
-import { VALUE_MIGRATIONS, type ValueMigration } from "../../rules/value_migrations.js";
+import {
+  currentValuesVersion,
+  VALUE_MIGRATIONS,
+  type ValueMigration,
+  VALUES_BASELINE,
+} from "../../rules/value_migrations.js";
 import type { Database, Databases } from "../host/host.js";
 import { readValues } from "../host/keys/tables.js";
 import { nextTask } from "../time/yield.js";
@@ -20,10 +25,14 @@ interface ValuesVersion {
   readonly after?: string | undefined;
 }
 
-/** @throws {@link ConclaveError} `corrupt` */
-export async function readValuesVersion(databases: Databases, store: string): Promise<ValuesVersion> {
+/**
+ * Returns `undefined` if no opening of the store has finished yet. It has no values then.
+ *
+ * @throws {@link ConclaveError} `corrupt`
+ */
+export async function readValuesVersion(databases: Databases, store: string): Promise<ValuesVersion | undefined> {
   const [row] = (await readValues(databases, store, TABLE, [KEY])) ?? [];
-  if (row === undefined) return { version: 0 };
+  if (row === undefined) return undefined;
   try {
     const { version, after } = JSON.parse(new TextDecoder().decode(row)) as ValuesVersion;
     if (Number.isInteger(version) && version > 0)
@@ -34,59 +43,67 @@ export async function readValuesVersion(databases: Databases, store: string): Pr
   throw new ConclaveError("corrupt", "the version of the store's values is malformed");
 }
 
-export const isNewer = ({ version }: ValuesVersion): boolean => version > VALUE_MIGRATIONS.length;
+/** The last version that all values have reached. */
+const finishedVersion = ({ version, after }: ValuesVersion): number => (after === undefined ? version : version - 1);
 
-/** Whether no migration is due or unfinished. */
-export const isCurrent = ({ version, after }: ValuesVersion): boolean =>
-  version === VALUE_MIGRATIONS.length && after === undefined;
+/** Whether the values can be read as they are. */
+export const isCurrent = (stored: ValuesVersion | undefined): boolean =>
+  stored?.version === currentValuesVersion() && stored.after === undefined;
 
-export const newerValues = ({ version }: ValuesVersion): ConclaveError =>
-  new ConclaveError(
-    "newer-schema",
-    `a newer release wrote this store (values of version ${version}): update the package`,
-  );
+/** Why this release cannot open a store. */
+interface Refusal {
+  readonly code: "newer-schema" | "pre-reset";
+  readonly message: string;
+}
+
+export function refusalOf(stored: ValuesVersion | undefined): Refusal | undefined {
+  if (stored === undefined) return undefined;
+  if (stored.version > currentValuesVersion()) {
+    const message = `a newer release wrote this store (values of version ${stored.version}): update the package`;
+    return { code: "newer-schema", message };
+  }
+  const finished = finishedVersion(stored);
+  if (finished < VALUES_BASELINE) {
+    const message = `this store (values of version ${finished}) is older than any that this release opens: keep it, and open it with the release that wrote it`;
+    return { code: "pre-reset", message };
+  }
+  return undefined;
+}
 
 /**
- * Runs the migrations that are due. For `isCounted`, see `writeValues`.
+ * Gives a new store its version, or runs the migrations that are due. Check `refusalOf` first. For `isCounted`, see `writeValues`.
  *
  * @throws {@link ConclaveError} `migration-failed` or an error of the database; or the signal's reason.
  */
 export async function migrateValues(
   database: Database,
-  stored: ValuesVersion,
+  stored: ValuesVersion | undefined,
   isCounted: boolean,
   signal: AbortSignal,
 ): Promise<void> {
-  for (let { version, after } = stored; ; ) {
-    if (after === undefined) version += 1;
-    const migration = VALUE_MIGRATIONS[version - 1];
-    if (migration === undefined) return;
-    signal.throwIfAborted();
-    const page = await listValues(database, migration.prefix, after ?? "", PAGE_ROWS_MAX);
-    after = page.length < PAGE_ROWS_MAX ? undefined : page.at(-1)?.[0];
-    // A new store needs one commit, however many migrations there are.
-    if (page.length === 0 && version < VALUE_MIGRATIONS.length) continue;
-    const writes: RawValue[] = [];
-    for (const value of page) {
-      const plan = planFor(migration, value);
-      if (!(await hasAny(database, plan.keptBy))) writes.push(...plan.writes);
-    }
-    await writeValues(database, writes, [KEY, JSON.stringify({ version, after })], isCounted);
-    // A Durable Object commits only between tasks.
-    if (after !== undefined) await nextTask();
+  const commit = (writes: readonly RawValue[], reached: ValuesVersion) =>
+    writeValues(database, writes, [KEY, JSON.stringify(reached)], isCounted);
+  if (stored === undefined) return commit([], { version: currentValuesVersion() });
+
+  let version = finishedVersion(stored);
+  let { after } = stored;
+  for (const migration of VALUE_MIGRATIONS.slice(version - VALUES_BASELINE)) {
+    version += 1;
+    do {
+      signal.throwIfAborted();
+      const page = await listValues(database, migration.prefix, after ?? "", PAGE_ROWS_MAX);
+      const writes = page.flatMap((value) => rewrite(migration, value));
+      after = page.length < PAGE_ROWS_MAX ? undefined : page.at(-1)?.[0];
+      await commit(writes, { version, after });
+      // A Durable Object commits only between tasks.
+      await nextTask();
+    } while (after !== undefined);
   }
 }
 
-async function hasAny(database: Database, prefixes: readonly string[]): Promise<boolean> {
-  for (const prefix of prefixes) if ((await listValues(database, prefix, "", 1)).length > 0) return true;
-  return false;
-}
-
-function planFor(migration: ValueMigration, [key, json]: RawValue): { keptBy: readonly string[]; writes: RawValue[] } {
+function rewrite(migration: ValueMigration, [key, json]: RawValue): RawValue[] {
   try {
-    const value = JSON.parse(json) as never;
-    const writes = migration.writesFor(key, value).map(([key, value]): RawValue => [key, JSON.stringify(value) ?? ""]);
-    return { keptBy: migration.keptBy?.(value) ?? [], writes };
+    return migration.writesFor(key, JSON.parse(json)).map(([key, value]) => [key, JSON.stringify(value) ?? ""]);
   } catch (cause) {
     const message = `the value ${key} cannot be migrated: ${describeError(cause)}. Keep the store, and report this`;
     throw new ConclaveError("migration-failed", message, { cause });

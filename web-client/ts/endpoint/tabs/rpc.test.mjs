@@ -7,7 +7,7 @@ import { parse, withVersion, IN_FLIGHT_MAX, PROTOCOL } from "./protocol.ts";
 import { RpcClient, DISCONNECTED } from "./rpc_client.ts";
 import { RpcServer } from "./rpc_server.ts";
 import { OPERATIONS } from "../owner/local_endpoint.ts";
-import { VALUE_MIGRATIONS } from "../../rules/value_migrations.ts";
+import { currentValuesVersion } from "../../rules/value_migrations.ts";
 import { OWNER_ENDED } from "../owner/messages.ts";
 import { Messages } from "../posts/messages.ts";
 import { Log } from "../../rules/log/log.ts";
@@ -96,7 +96,7 @@ describe("messages between tabs", () => {
 
   test("the protocol's number stands for these operations and this version of the values", () => {
     assert.deepEqual(
-      { protocol: PROTOCOL, values: VALUE_MIGRATIONS.length, operations: Object.keys(OPERATIONS).sort() },
+      { protocol: PROTOCOL, values: currentValuesVersion(), operations: Object.keys(OPERATIONS).sort() },
       {
         // Raise `PROTOCOL` with any change below.
         protocol: 9,
