@@ -35,3 +35,9 @@ export const hashes = (endpoint, address) => Array.fromAsync(endpoint.history(ad
 
 /** For `Member.run`: the export of a conversation, as text. */
 export const exported = async (endpoint, address) => (await endpoint.export(address)).text();
+
+/** For `Member.run`: stores a value of the app's own. Only the invented next release migrates it. */
+export const writeDraft = ({ values }) => values.put("drafts/letter", "Dear Bob");
+
+/** For `Member.run`. */
+export const readDraft = ({ values }) => values.get("drafts/letter");

@@ -6,7 +6,7 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { DatabaseSync } from "node:sqlite";
-import { brotliCompressSync } from "node:zlib";
+import { brotliCompressSync, constants } from "node:zlib";
 import { connect } from "../support/clients.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
@@ -14,7 +14,7 @@ import { Machine, send, take } from "../support/machine.mjs";
 import { OPERATOR, operate } from "../support/operator.mjs";
 import { UserMachine } from "../support/release.mjs";
 import { until } from "../support/until.mjs";
-import { FIXTURES, NAMES, exported, hashes, observe } from "./fixture.mjs";
+import { FIXTURES, NAMES, exported, hashes, observe, writeDraft } from "./fixture.mjs";
 import { recordStarter } from "./starter_fixture.mjs";
 
 /** An envelope's expiry is fixed when it is stored. With the default, the fixture would be empty after 90 days. */
@@ -29,6 +29,9 @@ const RETENTION = {
 const SHARDS = 2;
 /** Enough that every shard is likely to get some. */
 const GROUPS = 8;
+
+/** The default quality takes seconds, and the upgrade test runs this script too. */
+const COMPRESSION = { params: { [constants.BROTLI_PARAM_QUALITY]: 9 } };
 
 const folder = temporaryFolder();
 const machine = new Machine();
@@ -52,7 +55,7 @@ try {
   });
   const file = process.argv[2] ?? path.join(FIXTURES, `${version}.tar.br`);
   fs.mkdirSync(path.dirname(file), { recursive: true });
-  fs.writeFileSync(file, brotliCompressSync(archive), { flag: "wx" });
+  fs.writeFileSync(file, brotliCompressSync(archive, COMPRESSION), { flag: "wx" });
   console.log(`wrote ${file}`);
 } finally {
   await machine.stop();
@@ -96,6 +99,7 @@ async function talk() {
   for (const member of [bob, carol]) await member.run(take);
   await alice.run(send, ["agent:bob", "unread"]);
   await until("Bob to certify the post", async () => (await bob.run(hashes, "agent:alice")).length === 1);
+  await alice.run(writeDraft);
   const kept = {
     hashes: await alice.run(hashes, "agent:bob"),
     exported: await alice.run(exported, "agent:bob"),

@@ -1,24 +1,24 @@
-// The starter's part of a release's fixture: an app under wrangler, with its agent's approvals, a device and a backup.
+// The starter's part of a release's fixture: the chat app under wrangler, with its assistant, a device and a backup.
 // The fixture keeps the app's source too, because an upgrade changes only the packages and what their changelogs name.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
-import { parseEnv } from "node:util";
-import { Member } from "../support/machine.mjs";
+import { Member, take } from "../support/machine.mjs";
 import { root } from "../support/project.mjs";
 import { RELEASE, pressCtrlC, serving } from "../support/release.mjs";
 import { until } from "../support/until.mjs";
+import { writeDraft } from "./fixture.mjs";
 
 export const USER = "dana@example.org";
+export const ASSISTANT = "agent:assistant";
 
-/** By default, an open request would expire a week after the recording. */
-const DEADLINE = Date.UTC(2100, 0);
+const LOGIN = { cookie: `stand-in-user=${USER}` };
 
 /** What the fixture keeps of the app's folder. */
 const KEPT = ["worker", "wrangler.jsonc", ".dev.vars", "state/v3/do", "device.sqlite", "backup", "expected.json"];
 
-/** The starter in a machine's folder, on the packed release. */
+/** The starter in a machine's folder. */
 export class Starter {
   #machine;
   #server;
@@ -28,9 +28,9 @@ export class Starter {
     this.#machine = machine;
   }
 
-  /** Installs the packages, and starts the Worker. */
+  /** Starts the Worker, on the packages that the folder has. */
   async start(variables = {}) {
-    const machine = this.#machine.unpack("conclave", "@conclave/client", "@conclave/approvals");
+    const machine = this.#machine;
     machine.write("member.mjs", fs.readFileSync(new URL("../support/member.mjs", import.meta.url)));
     Object.assign(machine.env, { WRANGLER_SEND_METRICS: "false", CLOUDFLARE_CF_FETCH_ENABLED: "false" });
     this.#server = machine.spawn([
@@ -46,32 +46,12 @@ export class Starter {
     return pressCtrlC(this.#server);
   }
 
-  /** Opens a user's device in a process. */
-  async device(store = "device.sqlite", user = USER) {
-    const options = { url: this.url, store, headers: cookieOf(user), confirmAddress: true };
+  /** Opens a device of the user in a process. */
+  async device(store = "device.sqlite") {
+    const options = { url: this.url, store, headers: LOGIN, confirmAddress: true };
     const member = this.#machine.spawn([process.execPath, "member.mjs", JSON.stringify(options)], Member);
     await member.opened;
     return member;
-  }
-
-  async order(id) {
-    const response = await fetch(new URL(`/api/orders?id=${id}`, this.url), {
-      method: "POST",
-      headers: cookieOf(USER),
-    });
-    assert.equal(response.status, 202, await response.text());
-  }
-
-  /** Asks as a program does, and returns the approval. Safe to repeat. */
-  async ask(key, waitSeconds = 0) {
-    const secret = parseEnv(this.#machine.read(".dev.vars")).APPROVALS_SECRET;
-    const response = await fetch(`${this.url}/approvals?wait=${waitSeconds}`, {
-      method: "POST",
-      headers: { authorization: `Bearer ${secret}`, "content-type": "application/json" },
-      body: JSON.stringify({ to: `user:${USER}`, key, text: "Refund 80 EUR?", expiresAt: DEADLINE }),
-    });
-    assert.equal(response.status, 200, await response.clone().text());
-    return response.json();
   }
 
   /** Runs `conclave` against this app, and returns its result. */
@@ -80,59 +60,43 @@ export class Starter {
     assert.equal(await child.ended, 0, [...child.lines, child.stderr].join("\n"));
     return JSON.parse(child.lines.join("\n"));
   }
-
-  /** The status of each of the agent's approvals, by key. */
-  async statuses() {
-    const { approvals } = await this.command("approvals");
-    return Object.fromEntries(approvals.map(({ key, status }) => [key, status]));
-  }
 }
 
-export const cookieOf = (user) => ({ cookie: `stand-in-user=${user}` });
+/** For `Member.run`: the rows that a page shows of a conversation. */
+export const shown = async (endpoint, address, { conversation }) =>
+  (await conversation(endpoint, address).load()).rows.map(({ hash, text, status }) => ({ hash, text, status }));
 
-/** For `Member.run`: waits for the next open request, answers it, and returns its receipt. */
-export const decide = async (endpoint, verdict, { approvals }) => {
-  const request = await approvals(endpoint, { from: ["agent:shop"] }).next();
-  await request[verdict]();
-  return (await request.receipt()).text();
-};
-
-/** For `Member.run`: the status of each request that the device has. */
-export const statusesOn = async (endpoint, _, { approvals }) =>
-  (await approvals(endpoint, { from: ["agent:shop"] }).load()).requests.map(({ status }) => status).sort();
+/** For `Member.run`. It has an idempotency key, so a repetition returns the first post. */
+export const greet = (endpoint, address) => endpoint.sendOnce(address, "greeting", "Hello there");
 
 /** Makes the app `starter` in the machine's folder, and uses it. Returns the paths to keep. */
 export async function recordStarter(machine, variables) {
-  await machine
-    .unpack("conclave")
-    .run(0, "init", "starter", "--template", "approvals", "--from", RELEASE, "--no-install");
+  await machine.unpack("conclave").run(0, "init", "starter", "--template", "chat", "--from", RELEASE, "--no-install");
   machine.folder = machine.file("starter");
   // The page is left out.
   const { build, assets, ...config } = JSON.parse(machine.read("wrangler.jsonc").replace(/^ *\/\/.*$/gm, ""));
   machine.write("wrangler.jsonc", JSON.stringify(config));
-  const shop = machine.read("worker/shop.ts");
-  assert.match(shop, /key: orderId,/);
-  machine.write("worker/shop.ts", shop.replace("key: orderId,", `$& expiresAt: ${DEADLINE},`));
-  const starter = new Starter(machine);
+  const starter = new Starter(machine.unpack("conclave", "@conclave/client"));
   await starter.start(variables);
+  const started = await fetch(new URL("/api/assistant", starter.url), { method: "POST", headers: LOGIN });
+  assert.equal(await started.json(), ASSISTANT);
   const device = await starter.device();
 
-  await starter.order("chairs");
-  const approved = await device.run(decide, "approve");
-  await starter.ask("refund/ended");
-  const rejected = await device.run(decide, "reject");
-  await starter.ask("refund/open");
-  await starter.order("more-chairs");
-  await until("the device to have four requests", async () => (await device.run(statusesOn)).length === 4);
-  await until("the agent to end two approvals", async () => {
-    const statuses = await starter.statuses();
-    return statuses.chairs === "approved" && statuses["refund/ended"] === "rejected";
-  });
+  // The device acknowledges only the first of two replies.
+  const greeting = await device.run(greet, ASSISTANT);
+  await device.run(take);
+  await device.run(async (endpoint, address, { conversation }) => {
+    await conversation(endpoint, address).send("Please read this", {
+      files: [new File(["Three chairs"], "order.txt")],
+    });
+  }, ASSISTANT);
+  await until("the second reply", async () => (await device.run(shown, ASSISTANT))[3]?.status === "certified");
+  const rows = await device.run(shown, ASSISTANT);
+  await device.run(writeDraft);
   const address = await device.run((endpoint) => endpoint.settled().then(() => endpoint.address));
   await device.close();
   await starter.command("operate", "backup", "backup");
-  const ended = await starter.ask("refund/ended");
   await starter.stop();
-  machine.write("expected.json", JSON.stringify({ address, approved, rejected, ended }));
+  machine.write("expected.json", JSON.stringify({ address, greeting, rows }));
   return KEPT.map((name) => `starter/${name}`);
 }

@@ -1,4 +1,5 @@
-// Runs the packed release, with its default settings, on data that earlier builds wrote. `make_fixture.mjs` saves that data.
+// Runs the packed release, with its default settings, on the data of each published release. `make_fixture.mjs` records that data.
+// It also rehearses the next upgrade: it records this build, and opens the result with the client of an invented next release.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -7,51 +8,46 @@ import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { brotliDecompressSync } from "node:zlib";
 import { connect } from "../support/clients.mjs";
+import { temporaryFolder } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
-import { Member, send, take, texts } from "../support/machine.mjs";
-import { UserMachine, ready } from "../support/release.mjs";
-import { until } from "../support/until.mjs";
-import { FIXTURES, NAMES, exported, hashes, observe } from "./fixture.mjs";
-import { Starter, USER, decide, statusesOn } from "./starter_fixture.mjs";
+import { Child, Member, send, take, texts } from "../support/machine.mjs";
+import { writeNextRelease } from "../support/next_release.mjs";
+import { UserMachine, finished, ready } from "../support/release.mjs";
+import { FIXTURES, NAMES, exported, hashes, observe, readDraft } from "./fixture.mjs";
+import { ASSISTANT, Starter, USER, greet, shown } from "./starter_fixture.mjs";
 
-const fixtures = fs.globSync("*.tar.br", { cwd: FIXTURES });
-assert.notDeepEqual(fixtures, []);
+const folder = temporaryFolder();
+after(folder.remove);
 
-function extract(fixture, { folder }) {
-  execFileSync("tar", ["-xf", "-"], {
-    cwd: folder,
-    input: brotliDecompressSync(fs.readFileSync(path.join(FIXTURES, fixture))),
-  });
+const published = fs.globSync("*.tar.br", { cwd: FIXTURES }).map((name) => ({
+  versions: `from ${path.basename(name, ".tar.br")}`,
+  fixture: path.join(FIXTURES, name),
+  install: (user) => user.unpack("conclave", "@conclave/client"),
+  draft: "Dear Bob",
+}));
+
+const rehearsal = {
+  versions: "to an invented next release",
+  fixture: path.join(folder.path, "this-build.tar.br"),
+  install: (user) => writeNextRelease(user.unpack("conclave").file("node_modules/@conclave/client")),
+  draft: { words: ["Dear", "Bob"] },
+};
+
+const RECORDER = path.join(import.meta.dirname, "make_fixture.mjs");
+before(() => finished(new Child([process.execPath, RECORDER, rehearsal.fixture], {})));
+
+function extract(fixture, user) {
+  execFileSync("tar", ["-xf", "-"], { cwd: user.folder, input: brotliDecompressSync(fs.readFileSync(fixture)) });
 }
 
-/** What the approvals' changelog asks of an app from 0.4.0 or earlier. It changes nothing in a later one. */
-function importApprovalsFromTheirPackage(app) {
-  const edit = (file, change) => app.write(file, change(app.read(file)));
-  edit("worker/index.ts", (text) =>
-    text.replace(
-      'import { agentWithSecret, routeApprovals } from "@conclave/client/cloudflare";',
-      `import { routeApprovals } from "@conclave/approvals/cloudflare";
-      import { agentWithSecret } from "@conclave/client/cloudflare";`,
-    ),
-  );
-  edit("worker/shop.ts", (text) =>
-    text
-      .replace('{ ApprovalResult } from "@conclave/client/app"', '{ ApprovalResult } from "@conclave/approvals"')
-      .replace('{ AgentObject } from "@conclave/client/', '{ ApprovalAgent } from "@conclave/approvals/')
-      .replace("extends AgentObject", "extends ApprovalAgent"),
-  );
-}
-
-for (const fixture of fixtures) {
-  const release = path.basename(fixture, ".tar.br");
-
-  describe(`an upgrade from ${release}`, () => {
+for (const { versions, fixture, install, draft } of [...published, rehearsal]) {
+  describe(`an upgrade ${versions}`, () => {
     const user = new UserMachine();
     let url;
     let expected;
 
     before(async () => {
-      user.unpack("conclave", "@conclave/client", "@conclave/approvals");
+      install(user);
       user.write("member.mjs", fs.readFileSync(new URL("../support/member.mjs", import.meta.url)));
       extract(fixture, user);
       expected = JSON.parse(user.read("expected.json"));
@@ -85,9 +81,10 @@ for (const fixture of fixtures) {
       assert.ok(expected.observed.stored.every(({ id }) => BigInt(id) < BigInt(stored.at(-1).id)));
     });
 
-    test("the agents keep their history, unread message and unfinished post, and talk on", async () => {
+    test("the agents keep their history, values, unread message and unfinished post, and talk on", async () => {
       const [alice, bob, carol] = NAMES.map((name) => open(name, `${name}.sqlite`));
       await Promise.all([alice.opened, bob.opened, carol.opened]);
+      assert.deepEqual(await alice.run(readDraft), draft);
       assert.deepEqual([await bob.run(take), await bob.run(take)], ["unread", "on its way"]);
       await bob.run(send, ["agent:alice", "after the upgrade"]);
       assert.equal(await alice.run(take), "after the upgrade");
@@ -103,7 +100,7 @@ for (const fixture of fixtures) {
     });
   });
 
-  describe(`an upgrade of the starter from ${release}`, () => {
+  describe(`an upgrade of the starter ${versions}`, () => {
     const user = new UserMachine();
     const starter = new Starter(user);
     let expected, device;
@@ -112,83 +109,36 @@ for (const fixture of fixtures) {
       extract(fixture, user);
       user.folder = user.file("starter");
       expected = JSON.parse(user.read("expected.json"));
-      importApprovalsFromTheirPackage(user);
+      install(user);
       await starter.start();
       device = await starter.device();
     });
     after(() => user.stop());
 
-    test("the agent keeps its approvals, and a used key asks nobody", async () => {
-      await starter.order("chairs");
-      assert.deepEqual(await starter.statuses(), {
-        chairs: "approved",
-        "refund/ended": "rejected",
-        "refund/open": "open",
-        "more-chairs": "open",
-      });
-      const { status, decisions } = expected.ended;
-      assert.partialDeepStrictEqual(await starter.ask("refund/ended"), { status, decisions });
-    });
-
-    test("the device keeps its name, its requests, its receipts and the approved file", async () => {
+    test("the device keeps its name, its values, its conversation and its used keys", async () => {
       assert.equal(await device.run(({ address }) => address), expected.address);
-      assert.deepEqual(await device.run(statusesOn), ["approved", "open", "open", "rejected"]);
-      const [receipt, file] = await device.run(async (endpoint, _, { approvals }) => {
-        const { requests } = await approvals(endpoint).load();
-        const approved = requests.find(({ status }) => status === "approved");
-        return Promise.all([approved.receipt(), approved.files[0].blob()].map(async (blob) => (await blob).text()));
-      });
-      assert.deepEqual(JSON.parse(receipt).outcome, JSON.parse(expected.approved).outcome);
-      assert.match(file, /Order chairs/);
+      assert.deepEqual(await device.run(readDraft), draft);
+      assert.deepEqual(await device.run(greet, ASSISTANT), expected.greeting);
+      assert.deepEqual(await device.run(shown, ASSISTANT), expected.rows);
     });
 
-    test("the device's conversation shows each old post once, and then a new one", async () => {
-      const shown = async (endpoint, _, { conversation }) =>
-        (await conversation(endpoint, "agent:shop").load()).rows.map(({ hash, text, status }) => ({
-          hash,
-          text,
-          status,
-        }));
-      const posts = await device.run((endpoint) => Array.fromAsync(endpoint.history("agent:shop"), ({ hash }) => hash));
-      const rows = await device.run(shown);
-      assert.deepEqual(
-        rows.slice(0, posts.length).map(({ hash }) => hash),
-        posts,
-      );
-      assert.equal(rows.filter(({ text }) => text.startsWith("Thank you")).length, 1);
-      await device.run(async (endpoint, _, { conversation }) => {
-        await conversation(endpoint, "agent:shop").send("after the upgrade");
-      });
-      const isCertified = ({ text, status }) => text === "after the upgrade" && status === "certified";
-      await until("the new post", async () => (await device.run(shown)).some(isCertified));
+    // The fixture lacks the device's cache of files.
+    test("the backend still serves the uploaded file", async () => {
+      const download = async (endpoint, address, { conversation }) => {
+        const { rows } = await conversation(endpoint, address).load();
+        const [file] = rows.flatMap(({ files }) => files);
+        return (await endpoint.download(file)).text();
+      };
+      assert.equal(await device.run(download, ASSISTANT), "Three chairs");
     });
 
-    // Only this fixture has a thread of people.
-    if (release === "0.4.0")
-      test("a thread's values are gone, its posts show their text, and its export names the release that checks it", async () => {
-        const keys = await device.run(async ({ values }) => (await values.list("")).map(([key]) => key));
-        assert.deepEqual(
-          keys.filter((key) => /^(threads|delivery)\//.test(key)),
-          [],
-        );
-        const rows = await device.run(async (endpoint, _, { conversation }) => {
-          const { address } = (await endpoint.conversations()).find(({ address }) => address !== "agent:shop");
-          return (await conversation(endpoint, address).load()).rows.map(({ kind, text }) => ({ kind, text }));
-        });
-        const messages = rows.filter(({ kind }) => kind !== "signal").map(({ text }) => text);
-        assert.deepEqual(messages, ["Will you sell?", "Yes."]);
-        assert.ok(rows.length > messages.length, "the export has left signals");
-        user.write("deal.jsonl", expected.thread);
-        assert.match(await user.run(1, "verify", "deal.jsonl"), /check it with Conclave 0\.4\.0/);
-      });
-
-    test("the open requests are approved, and so is a new one", async () => {
-      await starter.order("new-chairs");
-      for (let left = 3; left > 0; left -= 1) await device.run(decide, "approve");
-      assert.equal((await starter.ask("refund/open", 50)).status, "approved");
-      const thanks = async () =>
-        (await device.run(texts, "agent:shop")).filter((text) => text?.startsWith("Thank you"));
-      await until("`onApproval` to answer all three orders", async () => (await thanks()).length === 3);
+    test("the unread reply is delivered, and the assistant answers a new post and no old one", async () => {
+      assert.equal(await device.run(take), expected.rows.at(-1).text);
+      await device.run(send, [ASSISTANT, "Upgraded"]);
+      const reply = await device.run(take);
+      assert.match(reply, /your word/);
+      const added = (await device.run(shown, ASSISTANT)).slice(expected.rows.length).map(({ text }) => text);
+      assert.deepEqual(added, ["Upgraded", reply]);
     });
 
     test("the old backup is restored", async () => {
