@@ -11,11 +11,7 @@ const SUBCOMMANDS = new Map([
     { summary: "Write what `dev` serves into one folder, for your own Linux server", module: "./bundle/main.mjs" },
   ],
   ["operate", { summary: "Inspect, repair, back up and restore a running deployment", module: "./operate/main.mjs" }],
-  [
-    "approvals",
-    { summary: "Show how far your agent's requests have come for each user", module: "./approvals/main.mjs" },
-  ],
-  ["verify", { summary: "Check a receipt or an exported history, offline", module: "./verify/main.mjs" }],
+  ["verify", { summary: "Check an exported history, offline", module: "./verify/main.mjs" }],
 ]);
 
 const HELP = `Certified conversations: every post is signed and stored by its members.
@@ -23,7 +19,7 @@ const HELP = `Certified conversations: every post is signed and stored by its me
 Usage: conclave COMMAND [OPTIONS]
 
 Commands:
-${[...SUBCOMMANDS].map(([name, { summary }]) => `  ${name.padEnd(11)}${summary}`).join("\n")}
+${[...SUBCOMMANDS].map(([name, { summary }]) => `  ${name.padEnd(9)}${summary}`).join("\n")}
 
 Start with \`conclave init my-app\`. Each command has a --help. --version prints the version.`;
 

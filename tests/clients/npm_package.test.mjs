@@ -86,15 +86,7 @@ describe("the npm package", () => {
   });
 
   test("its types resolve in every kind of ESM project", () => {
-    const flags = [
-      tarball("@conclave/client"),
-      "--profile",
-      "esm-only",
-      "--exclude-entrypoints",
-      MODULE,
-      "--no-emoji",
-      "--no-color",
-    ];
+    const flags = [tarball(), "--profile", "esm-only", "--exclude-entrypoints", MODULE, "--no-emoji", "--no-color"];
     const { stdout, stderr, status } = spawnSync(tool("attw"), flags, { encoding: "utf8" });
     assert.equal(status, 0, stdout + stderr);
   });

@@ -71,7 +71,7 @@ describe("the guide for an existing app", () => {
   before(async () => {
     Object.assign(user.env, { WRANGLER_SEND_METRICS: "false", CLOUDFLARE_CF_FETCH_ENABLED: "false", NO_COLOR: "1" });
     fs.cpSync(path.join(root, "tests/support/existing_app"), user.folder, { recursive: true });
-    for (const file of FROM_THE_STARTER) user.write(file, read(`apps/cli/init/templates/react/${file}`));
+    for (const file of FROM_THE_STARTER) user.write(file, read(`apps/cli/init/templates/chat/${file}`));
     await installQuickly();
     for (const change of changes) apply(change);
     pushService = await PushReceiver.start();

@@ -6,19 +6,16 @@ import fs from "node:fs";
 import http from "node:http";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
-import { addLibraries } from "../../apps/cli/tools/libraries.mjs";
+import { addClient } from "../../apps/cli/tools/client.mjs";
 import { temporaryFolder } from "./deployment.mjs";
 import { listen } from "./listen.mjs";
 
 /** The checkout. Its node_modules hold every tool a test runs. */
 export const root = fileURLToPath(new URL("../../", import.meta.url));
 
-/** The folder in `target` that has the archive of each library. */
-const PACKED = { "@conclave/client": "npm", "@conclave/approvals": "npm-approvals" };
-
-/** The archive of a library. @param {keyof typeof PACKED} library */
-export function tarball(library) {
-  const packed = path.join(root, "target", PACKED[library]);
+/** The archive of the client. */
+export function tarball() {
+  const packed = path.join(root, "target/npm");
   const names = fs.readdirSync(packed).filter((name) => name.endsWith(".tgz"));
   assert.equal(names.length, 1, `one tarball in ${packed}: ${names}`);
   return path.join(packed, names[0]);
@@ -50,19 +47,16 @@ export function unpack(archive, folder) {
  * Creates a project with the client and `files` (path to content). `remove()` deletes it.
  * @param {Record<string, string | Buffer>} [files]
  */
-export function makeProject(files = {}, { withNpm = false, withApprovals = false } = {}) {
-  /** @type {(keyof typeof PACKED)[]} */
-  const libraries = withApprovals ? ["@conclave/client", "@conclave/approvals"] : ["@conclave/client"];
+export function makeProject(files = {}, { withNpm = false } = {}) {
   const folder = temporaryFolder();
   fs.writeFileSync(path.join(folder.path, "package.json"), JSON.stringify({ type: "module", private: true }));
   if (withNpm) {
-    // Not `--offline`: npm looks up an optional peer that two packages name, although it does not install it.
     const flags = ["install", "--prefer-offline", "--no-audit", "--no-fund", "--ignore-scripts"];
-    execFileSync("npm", [...flags, ...libraries.map(tarball)], { cwd: folder.path, stdio: "pipe" });
+    execFileSync("npm", [...flags, tarball()], { cwd: folder.path, stdio: "pipe" });
     const installed = fs.readdirSync(path.join(folder.path, "node_modules")).filter((name) => !name.startsWith("."));
-    assert.deepEqual(installed, ["@conclave"], "the packages need nothing from a registry");
+    assert.deepEqual(installed, ["@conclave"], "the package needs nothing from a registry");
   } else {
-    for (const name of libraries) unpack(tarball(name), path.join(folder.path, "node_modules", name));
+    unpack(tarball(), path.join(folder.path, "node_modules/@conclave/client"));
   }
   /** @param {string} name @param {string | Buffer} content */
   const write = (name, content) => {
@@ -112,5 +106,5 @@ export async function serve(folder, headers = {}) {
 /** Copies the command `conclave` to `folder`, with the parts that packing adds for `verify`. @param {string} folder */
 export function copyCommand(folder) {
   fs.cpSync(path.join(root, "apps/cli"), folder, { recursive: true });
-  addLibraries(folder);
+  addClient(folder);
 }

@@ -6,7 +6,6 @@ import fs from "node:fs";
 import path from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { archiveName } from "../../apps/cli/init/release_folder.mjs";
-import { manifest } from "../../apps/cli/shared/package.mjs";
 import "./cloudflare_limits/miniflare.mjs";
 import { Limits } from "./cloudflare_limits.mjs";
 import { temporaryFolder } from "./deployment.mjs";
@@ -15,9 +14,6 @@ import { root, unpack } from "./project.mjs";
 import { SOON_MS, until } from "./until.mjs";
 
 export const RELEASE = path.join(root, "target/packages-test");
-
-/** The name of the Python package's file in the release. */
-export const WHEEL = `conclave_client-${manifest.version}-py3-none-any.whl`;
 
 /** How long a start may take that first downloads packages, in milliseconds. */
 const INSTALL_MS = 8 * SOON_MS;
@@ -106,18 +102,9 @@ export class UserMachine {
   }
 
   /** Makes a starter app, and continues in its folder. Its packages are links, because an install would take longer than a test. */
-  async initStarter(template = "chat") {
+  async initStarter() {
     Object.assign(this.env, { WRANGLER_SEND_METRICS: "false", CLOUDFLARE_CF_FETCH_ENABLED: "false", NO_COLOR: "1" });
-    await this.unpack("conclave", "@conclave/client", "@conclave/approvals").run(
-      0,
-      "init",
-      "app",
-      "--template",
-      template,
-      "--from",
-      RELEASE,
-      "--no-install",
-    );
+    await this.unpack("conclave", "@conclave/client").run(0, "init", "app", "--from", RELEASE, "--no-install");
     fs.renameSync(this.file("node_modules"), this.file("app/node_modules"));
     this.folder = this.file("app");
     this.linkDependencies();

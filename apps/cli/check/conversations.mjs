@@ -1,12 +1,10 @@
 // The steps that need agents. The check opens two in memory, which write to each other and to the deployment's own agent.
 
-/** @import { Approval, Approvals } from "#approvals/index" */
 /** @import { AgentAddress } from "#client/node" */
 /** @import { Link } from "./link.mjs" */
 /** @import { Step } from "./step.mjs" */
 import { randomBytes } from "node:crypto";
 import { setTimeout } from "node:timers/promises";
-import { approvals, verifyApproval } from "#approvals/index";
 import { retireDevice } from "#client/app";
 import { Endpoint, readFiles } from "#client/node";
 import { Fault, Skip, repeat, stopwatch, within } from "./step.mjs";
@@ -26,7 +24,6 @@ const NOTE = "This is a test by `conclave check`.";
 /**
  * @typedef {object} Settings
  * @property {AgentAddress} [agent] The deployment's own agent.
- * @property {string} [ask] The path that makes that agent ask for an approval. It contains `{key}`.
  * @property {() => boolean} storesFiles
  * @property {(name: string) => Promise<string | undefined>} admissionToken
  */
@@ -47,11 +44,10 @@ export class ConversationSteps {
     this.#settings = settings;
   }
 
-  /** @type {Step[]} The approval comes first, because an agent registers at its first use. */
+  /** @type {Step[]} */
   steps = [
     { name: "post", needs: "publish", run: (signal) => this.#post(signal) },
     { name: "file", needs: "post", run: (signal) => this.#file(signal) },
-    { name: "approval", needs: "post", run: (signal) => this.#approval(signal) },
     { name: "webhook", needs: "post", waitsSeconds: FALLS_ASLEEP_SECONDS, run: (signal) => this.#webhook(signal) },
   ];
 
@@ -111,34 +107,6 @@ export class ConversationSteps {
     return `1 MiB up in ${up} ms, down in ${downMs()} ms`;
   }
 
-  /** Rejects, so that the app acts on nothing. The user's other requests have other keys, and stay open. */
-  async #approval(/** @type {AbortSignal} */ signal) {
-    const { agent, ask } = this.#settings;
-    const [device] = this.#endpoints;
-    if (!agent || !ask) throw new Skip("needs --agent and --ask; --help has those of the approvals' starter");
-    if (!device.user) throw new Skip("needs a user who is signed in; set CONCLAVE_COOKIE");
-    const key = newName();
-    const askedMs = stopwatch();
-    const url = new URL(this.#link.url).origin + ask.replaceAll("{key}", key);
-    const index = this.#leftovers.push(`perhaps an open request ${key}: reject it in the app`) - 1;
-    const { ok } = await this.#link.fetch(url, { method: "POST", headers: this.#link.headers, signal });
-    if (!ok) throw new Fault("route-refused", "the path of --ask answered with an error");
-
-    const list = approvals(device, { from: [agent] });
-    const isOurs = (/** @type {Approval} */ request) => request.key.includes(key);
-    await requestIn(list, isOurs, signal);
-    const asked = askedMs();
-    const request = await requestIn(list, (one) => isOurs(one) && one.isReady, signal);
-    const decidedMs = stopwatch();
-    await request.reject({ note: NOTE });
-    await requestIn(list, (one) => isOurs(one) && one.decidedAt !== undefined, signal);
-    const decided = decidedMs();
-    const expect = /** @type {const} */ ({ asker: agent, to: request.to, key: request.key, outcome: "rejected" });
-    await verifyApproval(await request.receipt(), { registryKey: await device.registryKey(), expect, signal });
-    this.#leftovers[index] = `the rejected request ${key}`;
-    return `asked in ${asked} ms, valid receipt ${decided} ms after the rejection`;
-  }
-
   /** The deployment cannot reach this computer. But a post needs the agent's signature, and only a webhook wakes the agent for it. */
   async #webhook(/** @type {AbortSignal} */ signal) {
     const { agent } = this.#settings;
@@ -164,18 +132,4 @@ function retire(/** @type {Endpoint} */ device, /** @type {Link} */ link) {
       return `the device ${device.name}, which is still active: retire it in the app`;
     },
   );
-}
-
-/**
- * Waits for a request in the list.
- * @param {Approvals} list @param {(request: Approval) => boolean} matches @param {AbortSignal} signal @returns {Promise<Approval>}
- */
-function requestIn(list, matches, signal) {
-  return new Promise((resolve) => {
-    const look = () => {
-      const request = list.get().requests.find(matches);
-      if (request) resolve(request);
-    };
-    signal.addEventListener("abort", list.subscribe(look));
-  });
 }

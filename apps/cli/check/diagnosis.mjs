@@ -127,11 +127,6 @@ const SILENCE = {
     problem: "The agent did not sign the post: no webhook woke it, it failed, or it does not accept strangers.",
     advice: `${READ_LOG} An agent outside this Worker needs its domain in CONCLAVE_PUSH_WEBHOOK_DOMAINS.`,
   },
-  approval: {
-    fault: "no-approval",
-    problem: "The agent's request, or its receipt, did not arrive.",
-    advice: `Check that --agent names the agent that asks, and that the request's key contains {key}. ${READ_LOG}`,
-  },
 };
 
 /**
@@ -179,13 +174,6 @@ function explain({ step, answers: [answer], hasLogin, otherUrl }, code) {
       advice: `${PAID_PLAN}: the free plan's 10 ms of CPU time cover a stream's whole life. If you have it, look for a proxy that ends connections.`,
     };
   }
-  if (step === "approval" && code === "route-refused") {
-    return {
-      fault: "wrong-route",
-      problem: "The app did not take the request for an approval.",
-      advice: "Give --ask a path of your app that takes a POST without a body from the user who is signed in.",
-    };
-  }
   if (code === "agent-fails") {
     return {
       fault: "agent-fails",
@@ -197,7 +185,8 @@ function explain({ step, answers: [answer], hasLogin, otherUrl }, code) {
     return {
       fault: "unknown-agent",
       problem: "No agent has this name.",
-      advice: "Check --agent. An AgentObject registers at its first use, so use it once, for example with --ask.",
+      advice:
+        "Check --agent. An AgentObject registers at its first use, so use it once, or set CONCLAVE_OPERATOR_TOKEN.",
     };
   }
   // A stream also waits in vain if the publish for it fails.

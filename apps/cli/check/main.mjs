@@ -23,12 +23,12 @@ const DETAILS = `URL is the backend's address, with its prefix. These environmen
   CONCLAVE_COOKIE          For an app with a login: the \`cookie\` header of a test user's browser.
   CONCLAVE_OPERATOR_TOKEN  To check your agent, or if the Registry wants a token for each name. It is found like the key.
 
-The check leaves two retired devices or two names, some envelopes and a file, and lists them. It rejects the
-request that --ask makes, and sends --agent one message. Run it while nobody else uses that agent.
+The check leaves two retired devices or two names, some envelopes and a file, and lists them. It sends
+--agent one message. Run it while nobody else uses that agent.
 Exits with 0 if no step failed, even if some were skipped, with 1 if one failed, and with 130 after Ctrl-C.
 
-For the approvals' starter:
-  conclave check https://my-app.example.org/conclave --agent shop --ask "/api/orders?id={key}"`;
+For the chat starter:
+  conclave check https://my-app.example.org/conclave --agent assistant`;
 
 const check = defineCommand(
   {
@@ -36,24 +36,17 @@ const check = defineCommand(
     argument: "URL",
     options: {
       agent: { type: "string", usage: "--agent NAME", help: "An AgentObject of the deployment, for a webhook to wake" },
-      ask: {
-        type: "string",
-        usage: "--ask PATH",
-        help: "A POST to this path makes that agent ask the user. {key} stands for the request's key",
-      },
       timeout: { type: "string", usage: "--timeout SECONDS", help: "The deadline of each step [default: 30]" },
       json: { type: "boolean", usage: "--json", help: "Print the report as JSON" },
       verbose: VERBOSE_OPTION,
     },
     details: DETAILS,
   },
-  async ({ agent, ask, timeout = "30", json, verbose }, address) => {
+  async ({ agent, timeout = "30", json, verbose }, address) => {
     if (verbose) enableVerboseLog();
     const { origin, pathname } = secureUrl(address, "URL");
     const url = origin + pathname.replace(/\/+$/, "");
     const seconds = wholeNumber("--timeout", timeout, 600);
-    if (ask !== undefined && !(agent && ask.startsWith("/") && ask.includes("{key}")))
-      throw new UsageFailure("--ask needs --agent, and a path that starts with / and contains {key}");
 
     const link = new Link(url, {
       credential: secret("CONCLAVE_CREDENTIAL") ?? secretFor(url, "CONCLAVE_AUTH_API_KEY_app"),
@@ -65,7 +58,6 @@ const check = defineCommand(
     const envelopes = new EnvelopeSteps(link);
     const conversations = new ConversationSteps(link, {
       agent: agent ? `agent:${agentNameOf(agent)}` : undefined,
-      ask,
       storesFiles: () => envelopes.configuration?.attachments !== undefined,
       admissionToken: async (name) =>
         operatorToken && (await new Deployment(url, operatorToken).call("name-token", { name, seconds })).token,
@@ -80,7 +72,8 @@ const check = defineCommand(
 
     /** @type {Result[]} */
     const results = [];
-    for (const step of [...envelopes.steps, ...conversations.steps, agentStep(url, operatorToken)]) {
+    // An agent registers at its first use, so it is opened before the step "webhook" writes to it.
+    for (const step of [...envelopes.steps, agentStep(url, operatorToken), ...conversations.steps]) {
       const isReady = !step.needs || results.some((result) => result.step === step.needs && result.outcome === "ok");
       const reason = interrupted.signal.aborted ? "interrupted" : !isReady && `needs the step "${step.needs}"`;
       /** @type {Result} */
@@ -113,12 +106,12 @@ export async function main(program, words) {
   process.exit(code);
 }
 
-/** The steps before it try an agent only if --agent names it. @param {string} url @param {string | undefined} token @returns {Step} */
+/** The other steps try an agent only if --agent names it. @param {string} url @param {string | undefined} token @returns {Step} */
 function agentStep(url, token) {
   async function run() {
     if (token === undefined) throw new Skip("needs CONCLAVE_OPERATOR_TOKEN");
-    const { state, problem } = await checkAgent(new AgentRoute(url, { token }));
-    if (state === "no-route") throw new Skip("neither `routeOperator` nor `routeApprovals` answers");
+    const { state, problem } = await checkAgent(new AgentRoute(url, token));
+    if (state === "no-route") throw new Skip("no `routeOperator` answers");
     if (state === "fails") throw new Fault("agent-fails", String(problem));
     return "it opens, and the Registry lists it";
   }

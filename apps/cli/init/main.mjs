@@ -18,31 +18,13 @@ const OPERATOR_TOKEN = [
   `CONCLAVE_OPERATOR_TOKEN=${newSecret()}`,
 ];
 
-const APPROVALS_SECRET = [
-  "# Lets your programs ask for approvals over HTTP. README.md says how to set one when you deploy.",
-  `APPROVALS_SECRET=whsec_${randomBytes(32).toString("base64")}`,
-];
-
-/** Each app has the files of its `folders` in `templates/`, its `packages` of Conclave, and its `variables` in `.dev.vars`. */
+/** The lines of `.dev.vars` for each template. An app has the files of `templates/common`, and those of its template's folder. */
 const TEMPLATES = new Map([
-  [
-    "chat",
-    {
-      folders: ["common", "react", "chat"],
-      packages: ["@conclave/client", "conclave"],
-      variables: [...STAND_IN_LOGIN, ...OPERATOR_TOKEN],
-    },
-  ],
-  [
-    "approvals",
-    {
-      folders: ["common", "react", "approvals"],
-      packages: ["@conclave/approvals", "@conclave/client", "conclave"],
-      variables: [...STAND_IN_LOGIN, ...APPROVALS_SECRET, ...OPERATOR_TOKEN],
-    },
-  ],
-  ["plain", { folders: ["common", "plain"], packages: ["@conclave/client", "conclave"], variables: [] }],
+  ["chat", [...STAND_IN_LOGIN, ...OPERATOR_TOKEN]],
+  ["plain", []],
 ]);
+
+const PACKAGES = ["@conclave/client", "conclave"];
 
 const QUIET_LOG = ["# Otherwise the backend prints a line for every call.", "CONCLAVE_REQUEST_LOGGER=false"];
 
@@ -52,7 +34,7 @@ const WORKER_NAME_LENGTH_MAX = 54;
 /** The app's copy of an unpublished release. With it, the app installs on another machine too. */
 const VENDOR = "vendor";
 
-/** The guides put backups, agents' stores, an export and a receipt into the app's folder. They contain private keys or messages. */
+/** The guides put backups, agents' stores and an export into the app's folder. They contain private keys or messages. */
 const IGNORED = [
   "node_modules/",
   "/dist/",
@@ -66,7 +48,6 @@ const IGNORED = [
   "/*.db.lock",
   "/*.db.owner",
   "/history.jsonl",
-  "/receipt.json",
 ];
 
 export const main = defineCommand(
@@ -77,7 +58,7 @@ export const main = defineCommand(
       template: {
         type: "string",
         usage: "--template NAME",
-        help: "chat, approvals or plain [default: chat]",
+        help: "chat or plain [default: chat]",
       },
       from: {
         type: "string",
@@ -88,14 +69,13 @@ export const main = defineCommand(
     },
     details: `FOLDER must be new or empty. The templates:
 
-  chat       People sign in, and talk to each other and to the app's agent. In React.
-  approvals  An agent asks a person to approve a purchase. In React.
-  plain      The backend, and a small page without a framework or a login.`,
+  chat   People sign in, and talk to each other and to the app's agent. In React.
+  plain  The backend, and a small page without a framework or a login.`,
   },
   async (options, folder) => {
     const { template = "chat" } = options;
-    const needs = TEMPLATES.get(template);
-    if (needs === undefined) {
+    const variables = TEMPLATES.get(template);
+    if (variables === undefined) {
       throw new UsageFailure(`there is no template "${template}"; choose one of ${[...TEMPLATES.keys()].join(", ")}`);
     }
     // The repository's own copy is not marked private, and must not send npm to the registry for these names.
@@ -104,7 +84,7 @@ export const main = defineCommand(
       throw new Failure(`${folder} is not empty; choose another name`);
     }
     const release = options.from ?? (manifest.private ? ownReleaseFolder() : undefined);
-    writeApp(folder, needs, takePackages(folder, needs.packages, release));
+    writeApp(folder, template, variables, takePackages(folder, release));
     warnOfOldNode(folder);
     if (!options["no-install"]) await install(folder);
     const steps = [
@@ -126,13 +106,13 @@ function warnOfOldNode(/** @type {string} */ folder) {
 }
 
 /**
- * Returns where the app gets Conclave's `packages`: from its copy of a `release` folder, or else from the registry.
- * @param {string} folder @param {string[]} packages @param {string | undefined} release
+ * Returns where the app gets Conclave's packages: from its copy of a `release` folder, or else from the registry.
+ * @param {string} folder @param {string | undefined} release
  */
-function takePackages(folder, packages, release) {
+function takePackages(folder, release) {
   const gateways = release === undefined ? [] : gatewaysIn(release);
   if (release !== undefined) {
-    const names = [...packages, ...gateways];
+    const names = [...PACKAGES, ...gateways];
     for (const name of names) checkArchive(release, name);
     for (const file of names.map(archiveName)) copy(path.join(release, file), path.join(folder, VENDOR, file));
   }
@@ -143,13 +123,13 @@ function takePackages(folder, packages, release) {
         release === undefined ? `^${manifest.version}` : `file:${VENDOR}/${archiveName(name)}`,
       ]),
     );
-  return { required: sources(packages), optional: gateways.length > 0 ? sources(gateways) : undefined };
+  return { required: sources(PACKAGES), optional: gateways.length > 0 ? sources(gateways) : undefined };
 }
 
-/** @param {string} folder @param {{ folders: string[], variables: string[] }} template @param {ReturnType<typeof takePackages>} sources */
-function writeApp(folder, { folders, variables }, { required, optional }) {
+/** @param {string} folder @param {string} template @param {string[]} variables @param {ReturnType<typeof takePackages>} sources */
+function writeApp(folder, template, variables, { required, optional }) {
   const file = (/** @type {string} */ name) => path.join(folder, name);
-  for (const part of folders) copy(new URL(`templates/${part}`, import.meta.url), folder);
+  for (const part of ["common", template]) copy(new URL(`templates/${part}`, import.meta.url), folder);
   // Neither git nor npm would carry these two files in a template.
   fs.writeFileSync(file(".gitignore"), `${IGNORED.join("\n")}\n`);
   fs.writeFileSync(file(".dev.vars"), `${[...variables, ...QUIET_LOG].join("\n")}\n`);

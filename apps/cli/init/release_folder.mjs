@@ -1,4 +1,4 @@
-// The folder that `cargo xtask release` writes: npm archives, a Python wheel, and their checksums in the format of `sha256sum`.
+// The folder that `cargo xtask release` writes: npm archives, and their checksums in the format of `sha256sum`.
 
 import { createHash } from "node:crypto";
 import fs from "node:fs";

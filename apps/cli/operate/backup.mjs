@@ -1,67 +1,57 @@
-// Makes and checks a backup: an agent's receipts, then the backend's pages. The deployment makes those consistent (crates/topiclog/src/host).
+// Makes and checks a backup of the backend. The deployment makes its pages consistent (crates/topiclog/src/host).
 
-/** @import { AgentHealth } from "./agent.mjs" */
 /** @import { Manifest } from "./archive.mjs" */
 /** @import { Context } from "./commands.mjs" */
-/** @import { ReceiptCopy } from "./receipts.mjs" */
 import { logger } from "../shared/log.mjs";
 import { agentWarnings, checkAgent } from "./agent.mjs";
-import { Archive, RECEIPTS } from "./archive.mjs";
+import { Archive } from "./archive.mjs";
 import { forEachInParallel } from "./deployment.mjs";
-import { checkReceipts, copyReceipts, noReceipts } from "./receipts.mjs";
 import { Failure, messageOf } from "../shared/failure.mjs";
-import { progress, quoted, shortened, size } from "../shared/terminal.mjs";
+import { progress, size } from "../shared/terminal.mjs";
+
+export const NOT_IN_BACKUP =
+  "Not in the backup: agents' keys and conversations, your app's own rows, your settings and secrets.";
 
 /** The command `backup`. */
 export async function backUp(/** @type {Context} */ { deployment, agent, argument, backendOnly }) {
   const archive = new Archive(argument);
-  await archive.requireUnused();
   const { identifier } = await deployment.call("status");
-  const health = backendOnly ? undefined : await checkAgent(agent);
-  // The receipts come first, so that the backend's copy has the files of each.
-  const receiptStore = health ? withGap(await copyReceipts(agent, archive), health) : noReceipts();
-  // Another backup may have finished here meanwhile.
+  // An agent registers at its first use. It is opened before the snapshot, so that a restored Registry lists it.
+  const warnings = backendOnly ? [] : agentWarnings(await checkAgent(agent));
   await archive.requireUnused();
   progress(`Taking a snapshot of ${identifier}`);
   /** @type {Manifest} */
-  const manifest = { ...(await deployment.call("backup-begin")), bytes: 0, pages: {}, receiptStore };
+  const manifest = { ...(await deployment.call("backup-begin")), bytes: 0, pages: {} };
   await copyBackend(deployment, archive, manifest);
-  const written = report(manifest, `Wrote ${describe(manifest)} to ${argument}.`);
-  const warnings = [...written.warnings, ...(health ? agentWarnings(health) : [])];
   const advice = pinAdvice(manifest);
   // A deployment on this machine is usually a trial, whose data is deleted on purpose.
   if (!deployment.url.startsWith("http:")) warnings.push(...advice.splice(0));
-  const text = [written.text, ...advice.map((note) => `note: ${note}`)].join("\n");
-  return resultOf({ json: written.json, text, warnings });
-}
-
-/** The agent's answers can be whole, and still lack receipts. @param {ReceiptCopy} copy @param {AgentHealth} health @returns {ReceiptCopy} */
-function withGap(copy, { receipts }) {
-  if (receipts === "awaited") return { ...copy, state: "incomplete", reason: "a restore has not added them all yet" };
-  if (receipts === undefined || copy.state !== "absent") return copy;
-  const reason = "your agent keeps some, and your Worker calls `routeOperator`: call `routeApprovals` in its place";
-  return { ...copy, state: "incomplete", reason };
+  const lines = [
+    `Wrote ${describe(manifest)} to ${argument}.`,
+    NOT_IN_BACKUP,
+    ...advice.map((note) => `note: ${note}`),
+  ];
+  return resultOf(summary(manifest), lines, warnings);
 }
 
 /** A restore is safe only if the deployment has served nobody since its loss. */
 function pinAdvice(/** @type {Manifest} */ { registry }) {
   if (registry?.isPinned !== false) return [];
   return [
-    "if this deployment loses its data, it starts again with a new key, and a restore breaks the devices and receipts made since. " +
+    "if this deployment loses its data, it starts again with a new key, and a restore breaks the devices and exports made since. " +
       `Set this variable now, so that it waits for the restore:\n  CONCLAVE_REGISTRY_KEY=${registry.firstKey}`,
   ];
 }
 
 /**
- * A command's result, whose text, JSON and exit code agree on the warnings. `problems` are warnings too, and the text shortens their list.
- * @param {{ json: object, text: string, warnings: string[], problems?: string[] }} outcome
+ * A command's result, whose text, JSON and exit code agree on the warnings.
+ * @param {object} json @param {string[]} lines @param {string[]} warnings
  */
-export function resultOf({ json, text, warnings, problems = [] }) {
-  const all = [...problems, ...warnings];
+export function resultOf(json, lines, warnings) {
   return {
-    json: { ...json, warnings: all },
-    text: [text, ...[...shortened(problems), ...warnings].map((warning) => `warning: ${warning}`)].join("\n"),
-    hasWarnings: all.length > 0,
+    json: { ...json, warnings },
+    text: [...lines, ...warnings.map((warning) => `warning: ${warning}`)].join("\n"),
+    hasWarnings: warnings.length > 0,
   };
 }
 
@@ -112,8 +102,7 @@ export async function verify(/** @type {Context} */ { argument }) {
   const archive = new Archive(argument);
   const manifest = await archive.readManifest();
   await readPages(archive, manifest, "Checked", async () => {});
-  await checkReceipts(archive, manifest.receiptStore ?? noReceipts());
-  return resultOf(report(manifest, `All checksums match in ${describe(manifest)}.`));
+  return { json: summary(manifest), text: `All checksums match in ${describe(manifest)}.\n${NOT_IN_BACKUP}` };
 }
 
 /**
@@ -134,28 +123,8 @@ export function readPages(archive, manifest, verb, use) {
   });
 }
 
-const NO_ENTRIES =
-  "The agent has no approvals. If it should have some, check that `authenticateOperator` names its object.";
-
-/** Follows `headline` with what the backup has of the receipt store, and with all that it leaves out. */
-export function report(/** @type {Manifest} */ manifest, /** @type {string} */ headline) {
-  const { pages, ...receiptStore } = manifest.receiptStore ?? noReceipts();
-  const { state, reason, entries, receipts, askers } = receiptStore;
-  const whose = askers.length > 0 ? ` of ${askers.map(quoted).join(", ")}` : "";
-  const lines = [
-    headline,
-    state === "absent"
-      ? "The backup has no receipts. If your app asks for approvals, call `routeApprovals` with an `authenticateOperator`."
-      : `Receipts${whose} in its folder ${RECEIPTS}/: ${receipts.toLocaleString("en")}`,
-    ...(state === "whole" && entries === 0 ? [NO_ENTRIES] : []),
-    "Not in the backup: agents' keys and conversations, other agents' receipts, your app's own rows, your settings and secrets.",
-  ];
-  const warnings = state === "incomplete" ? [`the backup lacks receipts, because ${reason}`] : [];
-  return { json: { ...summary(manifest), receiptStore }, text: lines.join("\n"), warnings };
-}
-
 /** What the deployment said of its snapshot, with the size. */
-export function summary(/** @type {Manifest} */ { pages, objects, receiptStore, ...rest }) {
+export function summary(/** @type {Manifest} */ { pages, objects, ...rest }) {
   return rest;
 }
 

@@ -19,8 +19,6 @@ import { callers, deleteFile, deleteTopic, status, topics } from "./storage.mjs"
  * @property {string[]} allArguments
  * @property {boolean} keepRegistry
  * @property {boolean} backendOnly
- * @property {boolean} receiptsOnly
- * @property {boolean} withReceipts
  * @property {number} limit
  * @property {number} days
  * @property {boolean} now
@@ -48,12 +46,6 @@ export const OPTIONS = /** @type {const} */ ({
   days: { type: "string", usage: "--days N", help: "How long the token is valid, up to 365 [default: 7]" },
   "keep-registry": { type: "boolean", usage: "--keep-registry", help: "Keep the present names, suspensions and keys" },
   "backend-only": { type: "boolean", usage: "--backend-only", help: "Do not call the agent in your Worker" },
-  "receipts-only": {
-    type: "boolean",
-    usage: "--receipts-only",
-    help: "Only add the receipts to your agent, and replace nothing",
-  },
-  receipts: { type: "boolean", usage: "--receipts", help: "Also delete the user's receipts and their files" },
   now: {
     type: "boolean",
     usage: "--now",
@@ -136,10 +128,9 @@ export const COMMANDS = {
   },
   "erase-user": {
     argument: "USER",
-    options: ["receipts", "backend-only"],
+    options: ["backend-only"],
     summary: "Erase a user from the backend and from your agent, for ever",
-    details: `It retires the user's devices. Your agent withdraws the user's open requests, and forgets the conversations.
-A team's receipts are only listed, because they are other people's evidence too.
+    details: `It retires the user's devices. Your agent forgets its conversations with them.
 
 First end the user's login. If the command is interrupted, run it again. Run it again after a restore too.`,
     run: eraseUser,
@@ -161,9 +152,9 @@ First end the user's login. If the command is interrupted, run it again. Run it 
   backup: {
     argument: "PLACE",
     options: ["backend-only"],
-    summary: "Copy your agent's receipts and all of the backend's data, while the deployment serves",
-    details: `${PLACE}\n\nKeep the backup secret: it has the requests' texts and the files' keys, and can have the Registry's private key.
-Exits with 3 if it has copied the backend, but lacks receipts, your agent does not work, or a deployment
+    summary: "Copy all of the backend's data, while the deployment serves",
+    details: `${PLACE}\n\nKeep the backup secret: it has the keys for push, and can have the Registry's private key.
+Exits with 3 if it has copied the backend, but your agent does not work, or a deployment
 that is not on this machine lacks CONCLAVE_REGISTRY_KEY.`,
     run: backUp,
   },
@@ -176,13 +167,13 @@ that is not on this machine lacks CONCLAVE_REGISTRY_KEY.`,
   },
   restore: {
     argument: "PLACE",
-    options: ["keep-registry", "receipts-only"],
-    summary: "Replace the backend's data with a backup, and add its receipts to your agent",
+    options: ["keep-registry"],
+    summary: "Replace the backend's data with a backup, and check your agent",
     details: `${PLACE}\n\nThe deployment needs the backup's identifier, shard count and Registry seed. It serves no data until the
 restore finishes. If the restore is interrupted, run it again.
 
-Exits with 3 if a receipt was not added, or your agent does not work. An agent that has lost its key needs a successor,
-and the command then prints the steps. The successor takes no new request until --receipts-only has finished.`,
+Exits with 3 if your agent does not work. An agent that has lost its key needs a successor,
+and the command then prints the steps.`,
     run: restore,
   },
   reshard: {

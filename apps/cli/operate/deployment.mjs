@@ -3,7 +3,7 @@
 import { Failure, TemporaryFailure, exchange, httpFailure, secureUrl, withRetries } from "../shared/failure.mjs";
 import { REJECTS_TOKEN, requireOperatorToken } from "../shared/secrets.mjs";
 
-/** How many objects or files are worked on at once. */
+/** How many objects are worked on at once. */
 const PARALLEL_ITEMS = 4;
 
 /** Where an app's Worker has its backend, unless it has chosen another prefix. */
@@ -18,9 +18,9 @@ const OWN_ANSWER = "conclave-operator";
  *   archive?: { bytes: number, advice: string[], needsMoreShards?: boolean } }} ObjectStatus
  * @typedef {{ identifier: string, version: string, shards: number, shardCapacityBytes: number, routerInstance: string | null,
  *   lastSequenceId: number | null, closedBoundary: number | null, sequencerEpoch: number | null, serving: boolean,
- *   error: string | null, objects: ObjectStatus[], settings?: [label: string, text: string][] }} Status
+ *   error: string | null, objects: ObjectStatus[], settings: [label: string, text: string][] }} Status
  * @typedef {{ backup: string, identifier: string, shards: number, version: string, schemaVersion: number, takenMs: number,
- *   objects: string[], hasFiles?: boolean, registry?: { firstKey: string, isPinned?: boolean } }} Snapshot
+ *   objects: string[], hasFiles: boolean, registry?: { firstKey: string, isPinned: boolean } }} Snapshot
  * @typedef {{ name: string, state: string, registeredMs: number, openedMs: number, retiredMs: number | null }} Device
  * @typedef {{ envelopes: number, bytes: number }} Usage
  * @typedef {{

@@ -33,15 +33,14 @@ async function run(/** @type {string} */ program, /** @type {string[]} */ words)
   }
   if (values.verbose) enableVerboseLog();
   const url = values.url ?? process.env.CONCLAVE_URL ?? "http://127.0.0.1:8787";
+  const token = process.env.CONCLAVE_OPERATOR_TOKEN ?? operatorTokenFor(url);
   const result = await command.run({
-    deployment: new Deployment(url, process.env.CONCLAVE_OPERATOR_TOKEN ?? operatorTokenFor(url)),
-    agent: new AgentRoute(url, { isConfirmed: true }),
+    deployment: new Deployment(url, token),
+    agent: new AgentRoute(url, token, { isConfirmed: true }),
     argument: ARGUMENT_READERS[command.argument ?? ""]?.(rest[0]) ?? rest[0],
     allArguments: rest,
     keepRegistry: values["keep-registry"] ?? false,
     backendOnly: values["backend-only"] ?? false,
-    receiptsOnly: values["receipts-only"] ?? false,
-    withReceipts: values.receipts ?? false,
     limit: wholeNumber("--limit", values.limit ?? "20", 1_000),
     days: wholeNumber("--days", values.days ?? "7", 365),
     now: values.now ?? false,

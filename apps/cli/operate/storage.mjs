@@ -16,7 +16,7 @@ const LOST = "waits for a restore";
 const AGENT_STATES = {
   works: "works",
   fails: "fails",
-  "no-route": "none found; if your Worker has one, call `routeOperator` or `routeApprovals`, before any login",
+  "no-route": "none found; if your Worker has one, call `routeOperator` before any login",
 };
 
 /** The command `status`. */
@@ -53,7 +53,7 @@ export async function status(/** @type {Context} */ { deployment, agent, backend
     ["Last sequence id", found.lastSequenceId ?? "unknown"],
     ["Closed boundary", found.closedBoundary ?? "unknown"],
     ["Sequencer epoch", found.sequencerEpoch ?? "unknown"],
-    ...(found.settings ?? []),
+    ...found.settings,
   ];
   const parts = [
     table(facts, 2),

@@ -8,11 +8,8 @@ export function userIdOf(/** @type {string} */ text) {
   return text.replace(/^user:/, "");
 }
 
-/** `agent:shop` and `shop` both give `shop`. */
+/** `agent:assistant` and `assistant` both give `assistant`. */
 export function agentNameOf(/** @type {string} */ text) {
   if (text.startsWith("user:")) throw new UsageFailure(`${text} is a user, and this command takes an agent's name`);
   return text.replace(/^agent:/, "");
 }
-
-/** The address of a user or an agent. A text without a prefix is a user's id. */
-export const partyOf = (/** @type {string} */ text) => (text.startsWith("agent:") ? text : `user:${userIdOf(text)}`);

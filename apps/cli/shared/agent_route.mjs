@@ -1,10 +1,10 @@
-// Calls an app's `routeApprovals` as its operator, or its `routeOperator`, which only checks the agent and erases.
+// Calls the `routeOperator` of an app's Worker, which checks the app's agent and erases a user from it.
 
 import { exchange, Failure, httpFailure, secureUrl, TemporaryFailure, withRetries } from "./failure.mjs";
-import { REJECTS_TOKEN, operatorTokenFor, requireOperatorToken } from "./secrets.mjs";
+import { REJECTS_TOKEN, requireOperatorToken } from "./secrets.mjs";
 import { quoted } from "./terminal.mjs";
 
-/** @typedef {Record<string, string | undefined>} Query */
+export const ROUTE_PATH = "/conclave/agent-operator/";
 
 /** What a server answers for a path that it does not know. A single-page app answers with its page. */
 const UNKNOWN_PATH_STATUSES = [200, 404, 405];
@@ -13,7 +13,7 @@ const UNKNOWN_PATH_STATUSES = [200, 404, 405];
 export class ForeignAnswer extends Failure {}
 
 /** The server works, and has no route for this path. */
-export class MissingRoute extends ForeignAnswer {}
+class MissingRoute extends ForeignAnswer {}
 
 /** The route has read a call, and would refuse it again. */
 export class AgentRefusal extends Failure {
@@ -30,42 +30,32 @@ export class AgentRoute {
 
   /**
    * Only the origin of `url` counts, because the route's path is fixed. A wrong address should fail at once, so calls are retried only
-   * after the first answer, or if the caller knows that the address `isConfirmed`.
-   * @param {string} url @param {{ isConfirmed?: boolean, token?: string }} [options]
+   * if the caller knows that the address `isConfirmed`.
+   * @param {string} url @param {string | undefined} token
    */
-  constructor(url, { isConfirmed = false, token } = {}) {
+  constructor(url, token, { isConfirmed = false } = {}) {
     this.origin = secureUrl(url, "the app's address").origin;
-    this.#token = token ?? process.env.CONCLAVE_OPERATOR_TOKEN ?? operatorTokenFor(url);
+    this.#token = token;
     this.#isConfirmed = isConfirmed;
   }
 
-  /** Yields the list `field` of every page. @param {string} path @param {Query} query @param {string} field @returns {AsyncGenerator<any[]>} */
-  async *pages(path, query, field) {
-    for (let after; ; ) {
-      const page = await this.get(path, { ...query, after }, field);
-      yield page[field];
-      if (page.next === null) return;
-      if (page.next === after || typeof page.next !== "string") throw new Failure(this.#notFromRoute(200));
-      after = page.next;
-    }
+  /** @returns {Promise<{ name?: string, problems: { code: string, message: string }[] }>} */
+  health() {
+    return this.#call("health", undefined, (answer) => Array.isArray(answer.problems));
   }
 
-  /** A true answer has a list named `field`. @param {string} path @param {Query} query @param {string} field */
-  get(path, query, field) {
-    const url = this.#urlOf(path);
-    for (const [name, value] of Object.entries(query)) if (value !== undefined) url.searchParams.set(name, value);
-    return this.#call(url, undefined, (answer) => Array.isArray(answer[field]));
+  /**
+   * Erases some of the conversations with a user's devices. Repeat the call until it `isDone`.
+   * @param {{ user: string, devices: string[] }} erasure @returns {Promise<{ isDone: boolean, conversations: number }>}
+   */
+  erase(erasure) {
+    return this.#call("erase", JSON.stringify(erasure), (answer) => answer.isDone !== undefined);
   }
 
-  /** The call must be safe to repeat. A true answer has `field`. @param {string} path @param {object} body @param {string} field */
-  post(path, body, field) {
-    return this.#call(this.#urlOf(path), JSON.stringify(body), (answer) => answer[field] !== undefined);
-  }
-
-  /** Whether the Worker serves a path that takes only POST. It changes nothing: a route checks the token, and then refuses the GET. */
-  async serves(/** @type {string} */ path) {
+  /** Whether the Worker has the route. It opens no agent: the route checks the token, and then refuses the GET. */
+  async exists() {
     try {
-      return await this.#call(this.#urlOf(path), undefined, () => false);
+      return await this.#call("erase", undefined, () => false);
     } catch (error) {
       if (error instanceof MissingRoute) return false;
       if (error instanceof AgentRefusal && error.code === "unimplemented") return true;
@@ -73,12 +63,9 @@ export class AgentRoute {
     }
   }
 
-  #urlOf(/** @type {string} */ path) {
-    return new URL(`/conclave/approvals${path}`, this.origin);
-  }
-
-  /** @param {URL} url @param {string | undefined} body @param {(answer: any) => boolean} isTrue */
-  #call(url, body, isTrue) {
+  /** @param {string} name @param {string | undefined} body @param {(answer: any) => boolean} isTrue */
+  #call(name, body, isTrue) {
+    const url = this.origin + ROUTE_PATH + name;
     const token = requireOperatorToken(this.origin, this.#token);
     const headers = { authorization: `Bearer ${token}`, ...(body && { "content-type": "application/json" }) };
     const attempt = () => this.#send(new Request(url, { method: body ? "POST" : "GET", headers, body }), isTrue);
@@ -89,26 +76,19 @@ export class AgentRoute {
   async #send(request, isTrue) {
     const { status, body } = await exchange(request);
     const answer = parseJson(body) ?? {};
-    if (status === 200 && isTrue(answer)) {
-      this.#isConfirmed = true;
-      return answer;
-    }
+    if (status === 200 && isTrue(answer)) return answer;
     const { code, message, retryable } = answer;
     if (typeof code !== "string" || typeof retryable !== "boolean") {
-      const text = this.#notFromRoute(status);
+      const text = `the answer of ${this.origin} (HTTP ${status}) is not from \`routeOperator\`; check the address, and that your Worker calls it`;
       if (UNKNOWN_PATH_STATUSES.includes(status)) throw new MissingRoute(text);
       const failure = httpFailure(status, text);
       throw failure instanceof TemporaryFailure ? failure : new ForeignAnswer(text);
     }
     const text =
       status === 401
-        ? `${this.origin} ${REJECTS_TOKEN}, and check that \`routeApprovals\` or \`routeOperator\` has an \`authenticateOperator\``
+        ? `${this.origin} ${REJECTS_TOKEN}, and check the \`authenticateOperator\` of \`routeOperator\``
         : `${this.origin} answered ${quoted(`${code}: ${message}`)}`;
     throw retryable || status === 429 ? new TemporaryFailure(text) : new AgentRefusal(text, code);
-  }
-
-  #notFromRoute(/** @type {number} */ status) {
-    return `the answer of ${this.origin} (HTTP ${status}) is not from \`routeApprovals\`; check the address, and that your Worker calls it`;
   }
 }
 

@@ -10,8 +10,6 @@ export const STOP_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"];
 /** The time between progress lines in a log, in milliseconds. A terminal shows one line that changes. */
 const LOG_INTERVAL_MS = 5_000;
 
-const LIST_LINES_MAX = 50;
-
 let loggedAt = Date.now();
 
 /** Shows how far a long command has come. */
@@ -65,12 +63,6 @@ export function quoted(/** @type {unknown} */ text) {
   return JSON.stringify(String(text)).replace(/[\p{C}\p{Zl}\p{Zp}]/gu, (found) =>
     found.split("").map(escaped).join(""),
   );
-}
-
-/** The first lines of a list, and how many more `--json` has. */
-export function shortened(/** @type {string[]} */ lines) {
-  if (lines.length <= LIST_LINES_MAX) return lines;
-  return [...lines.slice(0, LIST_LINES_MAX), `and ${lines.length - LIST_LINES_MAX} more, which --json lists`];
 }
 
 /** A time in UTC, such as `2026-11-01T09:00Z`. */

@@ -11,8 +11,8 @@ import { archiveName, writeChecksums } from "../init/release_folder.mjs";
 import { copy, readJson, scratchFolder, writeJson } from "../shared/files.mjs";
 import { GATEWAY_PREFIX, GATEWAY_PROGRAM, NOTICES, manifest } from "../shared/package.mjs";
 import { copyWorker } from "../shared/runtime_config.mjs";
-import { addLibraries } from "./libraries.mjs";
-import { addRepository, addRepositoryToPython, repositoryIn } from "./repository.mjs";
+import { addClient } from "./client.mjs";
+import { addRepository, repositoryIn } from "./repository.mjs";
 import { writeVerifyPage } from "./verify_module.mjs";
 import { readWranglerFile } from "./wrangler_file.mjs";
 
@@ -34,35 +34,24 @@ fs.rmSync(output, { recursive: true, force: true });
 fs.mkdirSync(output, { recursive: true });
 for (const [name, folder, source] of [
   ["@conclave/client", "target/npm", "web-client"],
-  ["@conclave/approvals", "target/npm-approvals", "apps/approvals"],
   ["@conclave/agent", "target/npm-agent", "apps/agent"],
 ]) {
   copy(path.join(folder, archiveName(name)), path.join(output, archiveName(name)));
   linkToSource(name, source);
 }
 packCommand(values.gateway.map(packGateway));
-packWheel();
 writeChecksums(output);
 
 /** All packages share one version, and depend on the versions that the tests run. */
 function checkVersions() {
   const tested = readJson("package.json").devDependencies;
-  for (const file of ["apps/cli", "apps/agent", "apps/approvals", "web-client"].map(
-    (folder) => `${folder}/package.json`,
-  )) {
+  for (const file of ["apps/cli", "apps/agent", "web-client"].map((folder) => `${folder}/package.json`)) {
     const { version: own, dependencies = {} } = readJson(file);
     assert.equal(own, version, `${file} must have version ${version}`);
     for (const name in dependencies)
       assert.equal(dependencies[name], tested[name], `${file} must depend on ${name} ${tested[name]}`);
   }
-  const client = readJson("apps/approvals/package.json").peerDependencies["@conclave/client"];
-  assert.equal(client, version, `apps/approvals/package.json must ask for @conclave/client ${version}`);
-  const project = "apps/python/pyproject.toml";
-  assert.ok(
-    fs.readFileSync(project, "utf8").includes(`\nversion = "${version}"\n`),
-    `${project} must have version ${version}`,
-  );
-  for (const file of ["apps/cli", "apps/agent", "apps/approvals", "web-client", "apps/gateway", "apps/python"].map(
+  for (const file of ["apps/cli", "apps/agent", "web-client", "apps/gateway"].map(
     (folder) => `${folder}/CHANGELOG.md`,
   )) {
     assert.ok(fs.readFileSync(file, "utf8").includes(`\n## ${version}\n`), `${file} has no section for ${version}`);
@@ -87,7 +76,7 @@ function packCommand(/** @type {string[]} */ gateways) {
   const folder = scratchFolder();
   for (const name of fs.readdirSync("apps/cli"))
     if (!NOT_SHIPPED.includes(name)) copy(path.join("apps/cli", name), path.join(folder, name));
-  addLibraries(folder);
+  addClient(folder);
   copy("target/site", path.join(folder, "dist/site"));
   copy("apps/gateway/systemd", path.join(folder, "dist/systemd"));
   // The site's notices include the client's.
@@ -104,17 +93,6 @@ function packCommand(/** @type {string[]} */ gateways) {
   const optionalDependencies = Object.fromEntries(gateways.map((name) => [name, version]));
   pack(folder, { ...manifest, ...(values["for-npm"] ? { optionalDependencies } : { private: true }) });
   linkToSource("conclave", "apps/cli");
-}
-
-/** Calls the build backend directly. pip would download it again, in a version that is not pinned. */
-function packWheel() {
-  const folder = scratchFolder();
-  for (const name of ["pyproject.toml", "README.md", "src"]) copy(`apps/python/${name}`, path.join(folder, name));
-  copy("LICENSE", path.join(folder, "LICENSE"));
-  if (repository !== undefined) addRepositoryToPython(path.join(folder, "pyproject.toml"), repository);
-  const script = "import sys, flit_core.buildapi as backend; backend.build_wheel(sys.argv[1])";
-  const python = path.resolve("target/python-wheel/bin/python");
-  execFileSync(python, ["-c", script, path.resolve(output)], { cwd: folder });
 }
 
 /** In a release for npm, says in a packed package where its sources are. */

@@ -3,7 +3,7 @@
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
-import { parse, stringify } from "smol-toml";
+import { parse } from "smol-toml";
 import { readJson, scratchFolder, writeJson } from "../shared/files.mjs";
 
 /**
@@ -33,12 +33,4 @@ export function addRepository(archive, address, directory) {
   fs.writeFileSync(path.join(cwd, "names"), names);
   // The variable keeps the tar of macOS from adding files of its own.
   execFileSync("tar", ["-czf", file, "-T", "names"], { cwd, env: { ...process.env, COPYFILE_DISABLE: "1" } });
-}
-
-/**
- * Adds the link that PyPI shows to a pyproject.toml, which must have no links yet.
- * @param {string} file @param {string} address
- */
-export function addRepositoryToPython(file, address) {
-  fs.appendFileSync(file, `\n${stringify({ project: { urls: { Repository: address } } })}`);
 }

@@ -46,8 +46,8 @@ export function routeConclave(
 ): Promise<Response | null>;
 
 /**
- * Suspends a user with all devices, until {@link resumeUser}. Safe to repeat. From now on, no open request counts an approval of
- * this user, even an earlier one. The backend refuses the user's calls within about ten seconds.
+ * Suspends a user with all devices, until {@link resumeUser}. Safe to repeat.
+ * The backend refuses the user's calls within about ten seconds.
  *
  * @param user `user:` and the id that your login gives. The user need not have a device yet.
  * @throws TypeError if `user` has another form. Error if the id has more than 256 bytes, if the Registry does not answer, or if 1,000

@@ -17,6 +17,6 @@ export default defineConfig(async ({ command }) => ({
     port: 8787,
     strictPort: true,
     // Vite serves every file of the project, and these have keys or messages. Cloudflare's plugin adds .dev.vars and .env.
-    fs: { deny: ["**/.conclave/**", "**/backups/**", "*.db", "*.db-*", "history.jsonl", "receipt.json"] },
+    fs: { deny: ["**/.conclave/**", "**/backups/**", "*.db", "*.db-*", "history.jsonl"] },
   },
 }));

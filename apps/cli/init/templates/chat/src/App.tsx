@@ -1,10 +1,9 @@
 import { Chat, ConversationList, useDevices, useSelectedConversation } from "@conclave/client/react";
 import { Devices } from "./Devices.tsx";
 import { NewConversation } from "./NewConversation.tsx";
-import { Notifications } from "./Notifications.tsx";
 import { Page } from "./Page.tsx";
 
-/** The list and the open conversation. A narrow screen shows one of the two: see app.css. */
+/** The list and the open conversation. A narrow screen shows one of the two: see style.css. */
 export function App({ user }: { user: string }) {
   const { address, select } = useSelectedConversation();
 
@@ -15,10 +14,7 @@ export function App({ user }: { user: string }) {
           <OtherDevices />
           <NewConversation />
           <ConversationList selected={address} onSelect={select} />
-          <Devices>
-            {/* Without `invitations`, the first post of a stranger would cause no notification. */}
-            <Notifications invitations />
-          </Devices>
+          <Devices />
         </aside>
         <div className="conversation">
           <a href="#">← Conversations</a>

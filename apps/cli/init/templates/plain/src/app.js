@@ -1,7 +1,7 @@
 // A chat between two agents. The address names them: /?name=alice&to=bob
 
 import { Endpoint, markHidden } from "@conclave/client";
-import { conversation, valueElement } from "@conclave/client/app";
+import { conversation } from "@conclave/client/app";
 
 const { name, to } = Object.fromEntries(new URLSearchParams(location.search));
 const element = (id) => document.getElementById(id);
@@ -91,7 +91,7 @@ function chat(endpoint) {
 
 /** Until a post is certified, a dishonest author can still change it. Show it, but never act on it. */
 function show(rows) {
-  const items = rows.map(({ text, parts, kind, files, replyTo, mine, receivedAt, at, status }, index) => {
+  const items = rows.map(({ text, files, replyTo, mine, receivedAt, at, status }, index) => {
     const item = document.createElement("li");
     const note = document.createElement("small");
     // `receivedAt` is the server's time. `at` is whatever date the sender gave.
@@ -103,7 +103,7 @@ function show(rows) {
     const reply = replyTo && replyTo !== rows[index - 1]?.hash && `in reply to: ${answered}`;
     note.textContent = [mine ? name : to, time, state, ...attached, reply].filter(Boolean).join(" · ");
     item.className = `${mine ? "mine" : "theirs"} ${status}`;
-    item.append(...(kind === "approval" ? parts.map(showPart) : [text]), note);
+    item.append(text, note);
     return item;
   });
   element("posts").replaceChildren(...items);
@@ -112,9 +112,6 @@ function show(rows) {
 }
 
 const timeText = (time) => new Date(time).toLocaleString([], { dateStyle: "short", timeStyle: "short" });
-
-/** The input of a request has a `value`, which is shown as labelled fields. */
-const showPart = ({ text, value }) => (value === undefined ? `${text}\n` : valueElement(value));
 
 async function save(talk) {
   const file = await talk.export();

@@ -1,9 +1,9 @@
 import { useConnection, useDevices } from "@conclave/client/react";
-import type { ReactNode } from "react";
+import { Notifications } from "./Notifications.tsx";
 import { Action, messageOf, SafetyNumber, Time } from "./parts.tsx";
 
 /** Each browser in which the user has signed in is a device, with a key of its own. */
-export function Devices({ children }: { children?: ReactNode }) {
+export function Devices() {
   const { devices = [], error, retire } = useDevices();
   // The page says why such a device can ask the backend nothing.
   const canAsk = !["retired", "failed"].includes(useConnection().status);
@@ -36,7 +36,7 @@ export function Devices({ children }: { children?: ReactNode }) {
           </li>
         ))}
       </ul>
-      {children}
+      <Notifications />
       {error && canAsk && <p role="alert">{messageOf(error)}</p>}
     </section>
   );

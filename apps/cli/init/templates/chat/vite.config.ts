@@ -31,7 +31,7 @@ export default defineConfig(async ({ command }) => ({
     port: 8787,
     strictPort: true,
     // Vite serves every file of the project, and these have keys or messages. Cloudflare's plugin adds .dev.vars and .env.
-    fs: { deny: ["**/.conclave/**", "**/backups/**", "*.db", "*.db-*", "history.jsonl", "receipt.json"] },
+    fs: { deny: ["**/.conclave/**", "**/backups/**", "*.db", "*.db-*", "history.jsonl"] },
   },
   // Vite would find the service worker's imports only when it first runs, and then reload the page.
   optimizeDeps: { entries: ["index.html", "src/service_worker.ts"] },
