@@ -181,7 +181,7 @@ pub(crate) struct TestArguments {
 pub(crate) enum Part {
     /// The Worker and its objects, for workerd and for Cloudflare.
     Worker,
-    /// The client and the approvals, packed as target/npm/*.tgz and target/npm-approvals/*.tgz.
+    /// The client, packed as target/npm/*.tgz.
     Client,
     /// The package with the command conclave-agent, packed as target/npm-agent/*.tgz. Built only when named.
     Agent,
@@ -197,7 +197,7 @@ pub(crate) enum Part {
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:\n  \
     cargo xtask build                  every part that is served\n  \
-    cargo xtask build client           only the client and the approvals, as npm packages\n\n\
+    cargo xtask build client           only the client, as an npm package\n\n\
     A part is rebuilt only if its inputs have changed.")]
 pub(crate) struct BuildArguments {
     /// The parts to build [default: all that are served].
@@ -270,8 +270,6 @@ pub(crate) enum Family {
     Node,
     /// Network trips of posts and of opening, in Chromium on a slow link. Set CONCLAVE_TIMELINE=1 to see every call.
     Trips,
-    /// An approval on a slow link: the trips from the click to the result, and the size of its receipt.
-    Approvals,
     /// What an agent in a Durable Object costs as it grows. Linux only.
     Objects,
     /// What a post costs the backend on WebSockets and over HTTP, and the first publish after a sleep. Linux only.

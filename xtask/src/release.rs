@@ -10,7 +10,7 @@ use crate::{
     children,
     cli::Part,
     progress,
-    tools::{Tools, python},
+    tools::Tools,
     workspace::Workspace,
 };
 
@@ -56,7 +56,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> anyhow::Resul
         gateways.push((platform, gateway::optimised(workspace, target)?));
     }
     build::parts(workspace, &tools, SHIPPED, Options::default())?;
-    pack(workspace, &tools, FOLDER, &gateways, arguments.for_npm)
+    pack(&tools, FOLDER, &gateways, arguments.for_npm)
 }
 
 /// Builds the release that tests install.
@@ -64,18 +64,11 @@ pub(crate) fn for_tests(workspace: &Workspace, tools: &Tools, options: Options) 
     build::parts(workspace, tools, SHIPPED, options)?;
     gateway::for_tests(workspace)?;
     let gateway = (host_platform()?, gateway::unoptimised(workspace));
-    pack(workspace, tools, TEST_FOLDER, &[gateway], false)
+    pack(tools, TEST_FOLDER, &[gateway], false)
 }
 
-fn pack(
-    workspace: &Workspace,
-    tools: &Tools,
-    folder: &str,
-    gateways: &[(String, PathBuf)],
-    for_npm: bool,
-) -> anyhow::Result<()> {
+fn pack(tools: &Tools, folder: &str, gateways: &[(String, PathBuf)], for_npm: bool) -> anyhow::Result<()> {
     progress::step("packing");
-    python::install(workspace, &python::FOR_WHEEL)?;
     let mut node = tools.node();
     node.args(["apps/cli/tools/pack.mjs", folder])
         .args(for_npm.then_some("--for-npm"));

@@ -39,7 +39,6 @@ impl Family {
             Self::Browser => "browser",
             Self::Node => "node",
             Self::Trips => "trips",
-            Self::Approvals => "approvals",
             Self::Objects => "objects",
             Self::Sockets => "sockets",
             Self::Publish => "publish",
@@ -59,7 +58,7 @@ impl Family {
     fn parts(self) -> &'static [Part] {
         match self {
             Self::Publish | Self::Query | Self::Streams | Self::Push | Self::Growth => &[Part::Worker],
-            Self::Approvals | Self::Objects | Self::Sockets => &[Part::Worker, Part::Client],
+            Self::Objects | Self::Sockets => &[Part::Worker, Part::Client],
             Self::Browser | Self::Node | Self::Trips => &[Part::Worker, Part::Client, Part::Site],
         }
     }

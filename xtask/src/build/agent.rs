@@ -1,13 +1,12 @@
-//! Builds the npm package `@conclave/agent`. It contains the client and the approvals, so its archive installs
-//! although neither is published.
+//! Builds the npm package `@conclave/agent`. It contains the client, so its archive installs without a registry that has the client.
 //!
-//! They are no declared dependencies, not even bundled ones: Bun would ask the registry for them.
+//! The client is no declared dependency, not even a bundled one: Bun would ask the registry for it.
 
 use std::path::Path;
 
 use fs_err as fs;
 
-use super::{approvals, client, npm_package};
+use super::{client, npm_package};
 use crate::{children, folders, progress, stamp::Stamp, tools::Tools, workspace::Workspace};
 
 /// The unpacked package, below the target folder. `apps/agent/tsconfig.json` names it too.
@@ -16,36 +15,12 @@ const PACKAGE_FOLDER: &str = "agent-package";
 /// Where the archive goes, below the target folder.
 const PACKED_FOLDER: &str = "npm-agent";
 
-const INPUTS: &[&str] = &[
-    "target/stamps/approvals",
-    "apps/agent",
-    "xtask/src/build/agent.rs",
-];
+const INPUTS: &[&str] = &["target/stamps/client", "apps/agent", "xtask/src/build/agent.rs"];
 
-/// A package that the agent contains.
-struct Library {
-    /// Its name after `@conclave/`.
-    name: &'static str,
-    /// Its folder below the target folder.
-    folder: &'static str,
-    /// The entry points that the agent imports.
-    entries: &'static [&'static str],
-}
+/// The client's entry points that the agent imports.
+const CLIENT_ENTRIES: [&str; 4] = ["index.js", "node.js", "app.js", "verify.js"];
 
-const LIBRARIES: [Library; 2] = [
-    Library {
-        name: "client",
-        folder: client::PACKAGE_FOLDER,
-        entries: &["index", "node", "app", "verify"],
-    },
-    Library {
-        name: "approvals",
-        folder: approvals::PACKAGE_FOLDER,
-        entries: &["index", "verify"],
-    },
-];
-
-/// Builds the package unless its inputs are unchanged. The approvals must be built first.
+/// Builds the package unless its inputs are unchanged. The client must be built first.
 pub(super) fn build(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> {
     let package = workspace.target().join(PACKAGE_FOLDER);
     let packed = workspace.target().join(PACKED_FOLDER);
@@ -56,7 +31,11 @@ pub(super) fn build(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> 
     stamp.forget()?;
     progress::step("compiling the agent's TypeScript");
     folders::empty(&package)?;
-    bundle_libraries(workspace, tools, &package.join("dist/node_modules/@conclave"))?;
+    bundle_client(
+        workspace,
+        tools,
+        &package.join("dist/node_modules/@conclave/client"),
+    )?;
     let notices = workspace.path("web-client").join(client::NOTICES);
     fs::copy(notices, package.join(client::NOTICES))?;
     npm_package::compile(workspace, tools, "apps/agent", &package)?;
@@ -65,31 +44,17 @@ pub(super) fn build(workspace: &Workspace, tools: &Tools) -> anyhow::Result<()> 
     stamp.keep()
 }
 
-/// Writes the libraries into `scope` as a few scripts. Loading each of their own would double the time a command takes
-/// to start. They share their chunks, so that each module of the client exists once.
-fn bundle_libraries(workspace: &Workspace, tools: &Tools, scope: &Path) -> anyhow::Result<()> {
-    let mut esbuild = tools.esbuild()?;
-    for Library {
-        name,
-        folder,
-        entries,
-    } in LIBRARIES
-    {
-        let built = workspace.target().join(folder);
-        fs::create_dir_all(scope.join(name))?;
-        fs::copy(built.join("package.json"), scope.join(name).join("package.json"))?;
-        for entry in entries {
-            esbuild.arg(format!("{name}/dist/{entry}={}/dist/{entry}.js", built.display()));
-        }
-    }
-    esbuild
-        .args(["--bundle", "--splitting", "--format=esm", "--platform=node"])
-        // The code that looks for the wasm module must lie beside that module.
-        .arg("--chunk-names=client/dist/[name]-[hash]")
-        .arg(format!("--outdir={}", scope.display()));
-    children::run("bundling the agent's libraries", &mut esbuild)?;
-    let module = "dist/conclave_web_client_bg.wasm";
+/// Writes the client into `folder` as a few scripts. Loading each of its own would double the time a command takes to start.
+fn bundle_client(workspace: &Workspace, tools: &Tools, folder: &Path) -> anyhow::Result<()> {
     let client = workspace.target().join(client::PACKAGE_FOLDER);
-    fs::copy(client.join(module), scope.join("client").join(module))?;
+    let mut esbuild = tools.esbuild()?;
+    esbuild
+        .args(CLIENT_ENTRIES.map(|entry| client.join("dist").join(entry)))
+        .args(["--bundle", "--splitting", "--format=esm", "--platform=node"])
+        .arg(format!("--outdir={}", folder.join("dist").display()));
+    children::run("bundling the agent's client", &mut esbuild)?;
+    for file in ["package.json", "dist/conclave_web_client_bg.wasm"] {
+        fs::copy(client.join(file), folder.join(file))?;
+    }
     Ok(())
 }

@@ -8,7 +8,6 @@
 //! 4. binaryen's `wasm-opt` shrinks the module (release builds only).
 
 mod agent;
-mod approvals;
 mod client;
 pub(crate) mod gateway;
 mod glue;

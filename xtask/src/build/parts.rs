@@ -1,6 +1,6 @@
 //! Builds the parts in dependency order. The site includes the client, and its API reference if that was built.
 
-use super::{Options, agent, approvals, client, reference, site, store_suite, wasm, worker};
+use super::{Options, agent, client, reference, site, store_suite, wasm, worker};
 use crate::{cli::Part, lock, progress, threads::side_by_side, tools::Tools, workspace::Workspace};
 
 /// Two builds at once would write the same files.
@@ -50,7 +50,7 @@ fn is_wanted(parts: &[Part], served: Part) -> bool {
     parts.is_empty() || parts.contains(&served)
 }
 
-/// Builds the client and the approvals on top of it, and then the parts that contain them.
+/// Builds the client, and then the parts that contain it.
 fn build_client_parts(
     workspace: &Workspace,
     tools: &Tools,
@@ -65,8 +65,7 @@ fn build_client_parts(
         keeping_release(workspace, "client", options, |mut options| {
             // Only a quick build shares its command with the Worker's. A release build never has the store suite.
             options.test_build &= options.debug;
-            client::build(workspace, tools, options)?;
-            approvals::build(workspace, tools, options)
+            client::build(workspace, tools, options)
         })?;
     }
     if parts.contains(&Part::Agent) {

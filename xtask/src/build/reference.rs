@@ -1,4 +1,4 @@
-//! Generates the API reference of the client and the approvals with TypeDoc into `target/reference`, which is served as `/reference/`.
+//! Generates the API reference of the client with TypeDoc into `target/reference`, which is served as `/reference/`.
 
 use crate::{children, progress, stamp::Stamp, tools::Tools, workspace::Workspace};
 
@@ -12,7 +12,6 @@ const PROJECT: &str = "www/reference";
 const INPUTS: &[&str] = &[
     "web-client/ts",
     "web-client/tsconfig.json",
-    "apps/approvals",
     "www/reference",
     "package-lock.json",
 ];

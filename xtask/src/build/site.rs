@@ -21,14 +21,10 @@ pub(crate) const SOURCES: &[&str] = &[
     "CONTRIBUTING.md",
     "apps/agent/README.md",
     "apps/agent/CHANGELOG.md",
-    "apps/approvals/docs",
-    "apps/approvals/README.md",
-    "apps/approvals/CHANGELOG.md",
     "apps/cli/README.md",
     "apps/cli/CHANGELOG.md",
     "apps/gateway/README.md",
     "apps/gateway/CHANGELOG.md",
-    "apps/python/CHANGELOG.md",
     "tests/README.md",
     "web-client/README.md",
     "web-client/CHANGELOG.md",
@@ -37,7 +33,7 @@ pub(crate) const SOURCES: &[&str] = &[
 /// A change to any of these also rebuilds the site.
 const INPUTS: &[&str] = &[
     "package-lock.json",
-    "target/stamps/approvals",
+    "target/stamps/client",
     "target/stamps/reference",
     "xtask/src/build/site.rs",
 ];

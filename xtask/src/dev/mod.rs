@@ -24,7 +24,7 @@ use crate::{
     workspace::Workspace,
 };
 
-/// The sources of the worker, the client and the approvals.
+/// The sources of the worker and the client.
 const SOURCES: &[&str] = &[
     "Cargo.toml",
     "Cargo.lock",
@@ -32,7 +32,6 @@ const SOURCES: &[&str] = &[
     "crates",
     "edge",
     "web-client",
-    "apps/approvals",
     "package-lock.json",
     "wrangler.toml",
 ];

@@ -21,7 +21,6 @@ enum Need {
     Browser(Browser),
     Python,
     XmtpSdk,
-    ModelSdks,
     Logins,
     Gateway,
     Agent,
@@ -37,17 +36,16 @@ const CHROMIUM: Need = Need::Browser(Browser::Chromium);
 /// The needs of a layer's main paths, and the further needs of its other files.
 fn needs_of(layer: Layer) -> (&'static [Need], &'static [Need]) {
     use Need::{
-        Agent, Gateway, HistoryChecker, Logins, ModelSdks, Python, Release, StoreSuite, TestWorker,
-        TonicClient, XmtpSdk,
+        Agent, Gateway, HistoryChecker, Logins, Python, Release, StoreSuite, TestWorker, TonicClient, XmtpSdk,
     };
     match layer {
         Layer::Unit | Layer::Rules => (&[], &[]),
         Layer::Platform => (&[Gateway], &[TestWorker, HistoryChecker]),
         Layer::Clients => (&[Gateway], &[TestWorker, Python, TonicClient]),
         Layer::Browser => (&[Gateway, CHROMIUM], &[TestWorker, StoreSuite]),
-        Layer::Agents => (&[Gateway, Agent], &[CHROMIUM, Python, ModelSdks, StoreSuite]),
+        Layer::Agents => (&[Gateway, Agent], &[CHROMIUM, Python, StoreSuite]),
         Layer::Xmtp => (&[], &[Gateway, XmtpSdk]),
-        Layer::Release => (&[], &[Gateway, CHROMIUM, Python, Logins, Release]),
+        Layer::Release => (&[], &[Gateway, CHROMIUM, Logins, Release]),
     }
 }
 
@@ -68,7 +66,6 @@ impl Need {
             Self::Browser(Browser::WebKit) => "finding WebKit",
             Self::Python => "installing Python packages",
             Self::XmtpSdk => "installing XMTP's SDK",
-            Self::ModelSdks => "installing the model SDKs",
             Self::Logins => "installing the login libraries",
             Self::Gateway => "building the gateway",
             Self::Agent => "building the agent",
@@ -84,7 +81,7 @@ impl Need {
     fn is_download(self) -> bool {
         matches!(
             self,
-            Self::Browser(_) | Self::Python | Self::XmtpSdk | Self::ModelSdks | Self::Logins
+            Self::Browser(_) | Self::Python | Self::XmtpSdk | Self::Logins
         )
     }
 
@@ -94,9 +91,8 @@ impl Need {
         let build = |part, options| build::parts(workspace, tools, &[part], options);
         match self {
             Self::Browser(browser) => browser.find_or_install().map(drop),
-            Self::Python => python::install(workspace, &python::FOR_TESTS),
+            Self::Python => python::install(workspace),
             Self::XmtpSdk => tools.install_apart(workspace, "tests/xmtp"),
-            Self::ModelSdks => tools.install_apart(workspace, "tests/sdks"),
             Self::Logins => tools.install_apart(workspace, "tests/logins"),
             Self::Gateway if plan.has_thorough_tests() => gateway::for_tests(workspace),
             Self::Gateway => gateway::for_dev(workspace),
@@ -166,7 +162,6 @@ pub(super) fn prepare(
         },
     );
     built?;
-    // These come after the downloads, because packing the release may install Python too.
     unmet.extend(meet(builds));
     let is_served = |layer: &Layer| !chosen_needs(plan, *layer).iter().any(|need| unmet.contains(need));
     Some(Ready {
