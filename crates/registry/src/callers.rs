@@ -9,7 +9,7 @@ use conclave_sql::Sql;
 use crate::{Registry, failure::Failure};
 
 pub(crate) const TABLE: &str =
-    "CREATE TABLE IF NOT EXISTS suspended_caller (caller TEXT NOT NULL PRIMARY KEY) WITHOUT ROWID";
+    "CREATE TABLE suspended_caller (caller TEXT NOT NULL PRIMARY KEY) WITHOUT ROWID";
 
 /// The most suspended callers. Every isolate keeps the list in memory.
 pub const SUSPENDED_CALLERS_MAX: u64 = 1_000;

@@ -16,7 +16,7 @@ use crate::{
 
 /// One permanent row for each device. A user id is a blob, because it may contain a zero byte. It is empty once
 /// the user is erased.
-pub(crate) const TABLE: &str = "CREATE TABLE IF NOT EXISTS device (
+pub(crate) const TABLE: &str = "CREATE TABLE device (
         agent_name TEXT NOT NULL PRIMARY KEY,
         agent_id BLOB NOT NULL,
         user_id BLOB NOT NULL,
@@ -24,10 +24,9 @@ pub(crate) const TABLE: &str = "CREATE TABLE IF NOT EXISTS device (
         opened_ms INTEGER NOT NULL,
         retired_ms INTEGER
     ) WITHOUT ROWID";
-pub(crate) const BY_USER: &str =
-    "CREATE INDEX IF NOT EXISTS device_by_user ON device (user_id, retired_ms, opened_ms)";
+pub(crate) const BY_USER: &str = "CREATE INDEX device_by_user ON device (user_id, retired_ms, opened_ms)";
 pub(crate) const BY_RETIREMENT: &str =
-    "CREATE INDEX IF NOT EXISTS device_by_retirement ON device (retired_ms) WHERE retired_ms IS NOT NULL";
+    "CREATE INDEX device_by_retirement ON device (retired_ms) WHERE retired_ms IS NOT NULL";
 
 /// The method that takes the 16 bytes of an agent id, and returns the byte 1 if that agent is a retired device, or else
 /// the byte 0. It is no RPC path, so only the Worker can call it.

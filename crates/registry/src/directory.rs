@@ -13,7 +13,7 @@ pub const LIST_PAGE_LENGTH: usize = 100;
 
 /// The agents that are listed. With this index, a page costs the same however many devices there are.
 pub(crate) const LISTED: &str =
-    "CREATE INDEX IF NOT EXISTS agent_listed ON agent (agent_id) WHERE agent_name NOT GLOB 'u-*'";
+    "CREATE INDEX agent_listed ON agent (agent_id) WHERE agent_name NOT GLOB 'u-*'";
 
 impl<S: Sql> Registry<S> {
     pub(crate) fn lookup(&self, key: &LookupKey) -> Result<LookupResponse, Failure> {

@@ -7,55 +7,55 @@
 
 use crate::{RegistryConfiguration, rotation::Signers};
 use conclave_crypto::{AgentKey, Randomness, WireVersion, randomness::random_array};
-use conclave_sql::{Migration, MigrationError, Row, Sql, SqlError, Value, migrate};
+use conclave_sql::{MigrationError, Row, Schema, Sql, SqlError, Value};
 
-/// The statements of each version.
-const MIGRATIONS: &[Migration] = &[TABLES, &["ALTER TABLE foundation DROP COLUMN schema_version"]];
+const SCHEMA: Schema = Schema {
+    baseline: 2,
+    tables: TABLES,
+    migrations: &[],
+};
 
 /// `foundation` has one row; a `seed` is NULL if it is configured or retired. `agent` has one permanent row per
 /// agent. `operation` has one row per successful attempt.
-///
-/// A Registry from before it had migrations has these tables already, and kept its version in `foundation`.
-const TABLES: Migration = &[
-    "CREATE TABLE IF NOT EXISTS foundation (
+const TABLES: &[&str] = &[
+    "CREATE TABLE foundation (
         id INTEGER PRIMARY KEY CHECK (id = 1),
-        schema_version INTEGER NOT NULL,
         wire_version TEXT NOT NULL,
         signer TEXT NOT NULL,
         seed BLOB
     )",
-    "CREATE TABLE IF NOT EXISTS agent (
+    "CREATE TABLE agent (
         agent_id BLOB NOT NULL PRIMARY KEY,
         agent_name TEXT NOT NULL UNIQUE,
         key_thumbprint BLOB NOT NULL UNIQUE,
         card BLOB NOT NULL
     ) WITHOUT ROWID",
-    "CREATE TABLE IF NOT EXISTS operation (
+    "CREATE TABLE operation (
         key_thumbprint BLOB NOT NULL,
         operation_id BLOB NOT NULL,
         request_hash BLOB NOT NULL,
         agent_id BLOB NOT NULL,
         PRIMARY KEY (key_thumbprint, operation_id)
     ) WITHOUT ROWID",
-    "CREATE TABLE IF NOT EXISTS rotation (
+    "CREATE TABLE rotation (
         id INTEGER PRIMARY KEY,
         signed BLOB NOT NULL,
         signs_from_seconds INTEGER NOT NULL,
         seed BLOB
     )",
-    "CREATE TABLE IF NOT EXISTS name_token (
+    "CREATE TABLE name_token (
         agent_name TEXT NOT NULL PRIMARY KEY,
         token_hash BLOB NOT NULL,
         expires_seconds INTEGER NOT NULL
     ) WITHOUT ROWID",
-    "CREATE INDEX IF NOT EXISTS name_token_by_expiry ON name_token (expires_seconds)",
-    "CREATE TABLE IF NOT EXISTS suspension (agent_name TEXT NOT NULL PRIMARY KEY) WITHOUT ROWID",
+    "CREATE INDEX name_token_by_expiry ON name_token (expires_seconds)",
+    "CREATE TABLE suspension (agent_name TEXT NOT NULL PRIMARY KEY) WITHOUT ROWID",
     crate::directory::LISTED,
     crate::callers::TABLE,
     crate::devices::TABLE,
     crate::devices::BY_USER,
     crate::devices::BY_RETIREMENT,
-    "CREATE TABLE IF NOT EXISTS registration_rate (
+    "CREATE TABLE registration_rate (
         caller TEXT NOT NULL PRIMARY KEY,
         earned BLOB NOT NULL
     ) WITHOUT ROWID",
@@ -106,7 +106,7 @@ pub enum RegistryOpenError {
         /// The version this Registry issues.
         configured: WireVersion,
     },
-    /// A newer release wrote the tables, or a migration failed.
+    /// The tables are too old or too new for this release, or a migration failed.
     #[error("the storage cannot be migrated: {0}")]
     Migration(#[from] MigrationError),
     /// A stored rotation is damaged.
@@ -126,7 +126,7 @@ pub(crate) fn open<S: Sql>(
     randomness: &mut dyn Randomness,
 ) -> Result<Signers, RegistryOpenError> {
     sql.transaction(|| {
-        migrate(sql, MIGRATIONS)?;
+        SCHEMA.migrate(sql)?;
         let foundation = sql.query("SELECT wire_version, signer FROM foundation", &[])?;
         let first_thumbprint = match foundation.first() {
             Some(foundation) => check(foundation, wire_version)?,

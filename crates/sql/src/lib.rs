@@ -12,7 +12,7 @@ mod value;
 pub mod native;
 
 use bytes::Bytes;
-pub use migration::{Migration, MigrationError, migrate};
+pub use migration::{MigrationError, Schema};
 pub use value::{Integer, Row, Value};
 
 /// The largest integer allowed in SQL. Above it, a Durable Object silently binds a floating-point number.

@@ -1,4 +1,4 @@
-//! Applies schema migrations to a database.
+//! Creates the tables of a database, and migrates them after an upgrade. Start at [`Schema`].
 //!
 //! Applied versions are recorded in a table, because a Durable Object does not support `user_version`.
 
@@ -10,46 +10,84 @@ pub enum MigrationError {
     /// The database failed or contains invalid data.
     #[error(transparent)]
     Storage(#[from] SqlError),
+    /// The database is older than the baseline.
+    #[error(
+        "it has schema version {found}, and this build reads none before {baseline}: run the build that wrote it, or begin with an empty storage"
+    )]
+    EarlierSchema {
+        /// The version found.
+        found: u64,
+        /// The oldest version that this build reads.
+        baseline: u32,
+    },
     /// The database was written by a later build.
     #[error("it has schema version {found}, and this build knows up to {known}")]
     LaterSchema {
         /// The version found.
         found: u64,
         /// The latest version of this build.
-        known: u64,
+        known: u32,
     },
 }
 
-/// The statements that upgrade a schema by one version. Never edit one that was released. Append another.
-pub type Migration = &'static [&'static str];
+/// The versions of a database that this build can open. Never edit statements that were released: append a migration.
+#[derive(Clone, Copy, Debug)]
+pub struct Schema {
+    /// The oldest version, from 1.
+    pub baseline: u32,
+    /// The statements that create the baseline in an empty database.
+    pub tables: &'static [&'static str],
+    /// The statements that lead to each later version, in order.
+    pub migrations: &'static [&'static [&'static str]],
+}
 
-/// Applies the missing `migrations`, each in its own transaction.
-///
-/// # Errors
-/// The database fails, or has a later version than `migrations` lead to.
-pub fn migrate(sql: &impl Sql, migrations: &[Migration]) -> Result<(), MigrationError> {
+impl Schema {
+    /// The version of new and migrated databases.
+    #[must_use]
+    pub const fn current(&self) -> u32 {
+        self.baseline + self.migrations.len() as u32
+    }
+
+    /// Takes a database to the current version, with one transaction for each version that it lacks.
+    ///
+    /// # Errors
+    /// The database fails, or has a version outside this schema. In the second case it is not changed.
+    pub fn migrate(&self, sql: &impl Sql) -> Result<(), MigrationError> {
+        let (baseline, known) = (self.baseline, self.current());
+        let stored = stored_version(sql)?;
+        match stored {
+            Some(found) if found < u64::from(baseline) => {
+                return Err(MigrationError::EarlierSchema { found, baseline });
+            }
+            Some(found) if found > u64::from(known) => {
+                return Err(MigrationError::LaterSchema { found, known });
+            }
+            _ => {}
+        }
+        let steps = (baseline..).zip(std::iter::once(&self.tables).chain(self.migrations));
+        for (version, statements) in steps {
+            if stored.is_some_and(|found| found >= u64::from(version)) {
+                continue;
+            }
+            sql.transaction(|| {
+                statements
+                    .iter()
+                    .try_for_each(|statement| sql.execute(statement, &[]))?;
+                sql.execute("INSERT INTO migration (version) VALUES (?)", &[version.into()])
+            })?;
+        }
+        Ok(())
+    }
+}
+
+/// `None` for an empty database.
+fn stored_version(sql: &impl Sql) -> Result<Option<u64>, SqlError> {
     sql.execute(
         "CREATE TABLE IF NOT EXISTS migration (version INTEGER PRIMARY KEY)",
         &[],
     )?;
-    let rows = sql.query("SELECT coalesce(max(version), 0) FROM migration", &[])?;
-    let found = rows.first().map_or(Ok(0), |row| row.unsigned(0))?;
-    let known = migrations.len() as u64;
-    if found > known {
-        return Err(MigrationError::LaterSchema { found, known });
-    }
-    for (version, statements) in (1u32..).zip(migrations) {
-        if u64::from(version) <= found {
-            continue;
-        }
-        sql.transaction(|| {
-            statements
-                .iter()
-                .try_for_each(|statement| sql.execute(statement, &[]))?;
-            sql.execute("INSERT INTO migration (version) VALUES (?)", &[version.into()])
-        })?;
-    }
-    Ok(())
+    let rows = sql.query("SELECT version FROM migration ORDER BY version DESC LIMIT 1", &[])?;
+    rows.first().map(|row| row.unsigned(0)).transpose()
 }
 
 #[cfg(all(test, feature = "rusqlite"))]
@@ -57,27 +95,62 @@ mod tests {
     use super::*;
     use crate::native::Database;
 
-    const FIRST: Migration = &["CREATE TABLE a (x INTEGER)"];
-    const SECOND: Migration = &["CREATE TABLE b (x INTEGER)", "INSERT INTO b VALUES (1)"];
+    const FIRST: Schema = Schema {
+        baseline: 5,
+        tables: &["CREATE TABLE a (x INTEGER)", "INSERT INTO a VALUES (1)"],
+        migrations: &[],
+    };
+    const NEXT: Schema = Schema {
+        migrations: &[&["UPDATE a SET x = x + 1"]],
+        ..FIRST
+    };
 
-    #[test]
-    fn each_version_is_applied_once_and_a_later_schema_is_refused() {
+    fn database_of(schema: Schema) -> Database {
         let database = Database::in_memory().expect("a database");
-        migrate(&database, &[FIRST]).expect("the first version");
-        migrate(&database, &[FIRST, SECOND]).expect("the second version");
-        migrate(&database, &[FIRST, SECOND]).expect("nothing to do");
-        assert_eq!(database.query("SELECT x FROM b", &[]).expect("rows").len(), 1);
-        assert_eq!(
-            migrate(&database, &[FIRST]),
-            Err(MigrationError::LaterSchema { found: 2, known: 1 })
-        );
+        schema.migrate(&database).expect("the tables");
+        database
+    }
+
+    fn version_and_value(database: &Database) -> (Option<u64>, u64) {
+        let rows = database.query("SELECT x FROM a", &[]).expect("rows");
+        let value = rows.first().expect("a row").unsigned(0).expect("a number");
+        (stored_version(database).expect("a version"), value)
     }
 
     #[test]
-    fn a_failed_version_leaves_nothing_behind() {
-        let database = Database::in_memory().expect("a database");
-        assert!(migrate(&database, &[&["CREATE TABLE c (x INTEGER)", "nonsense"]]).is_err());
-        assert!(database.query("SELECT * FROM c", &[]).is_err());
-        assert_eq!(migrate(&database, &[FIRST]), Ok(()));
+    fn a_migration_is_applied_once_to_an_old_and_to_a_new_database() {
+        for database in [FIRST, NEXT].map(database_of) {
+            assert_eq!(NEXT.migrate(&database), Ok(()));
+            assert_eq!(version_and_value(&database), (Some(6), 2));
+        }
+    }
+
+    #[test]
+    fn a_version_outside_the_schema_is_refused_and_not_changed() {
+        for (baseline, refusal) in [
+            (
+                4,
+                MigrationError::EarlierSchema {
+                    found: 4,
+                    baseline: 5,
+                },
+            ),
+            (7, MigrationError::LaterSchema { found: 7, known: 6 }),
+        ] {
+            let database = database_of(Schema { baseline, ..FIRST });
+            assert_eq!(NEXT.migrate(&database), Err(refusal));
+            assert_eq!(version_and_value(&database), (Some(baseline.into()), 1));
+        }
+    }
+
+    #[test]
+    fn a_failed_migration_leaves_nothing_behind() {
+        let database = database_of(FIRST);
+        let failing = Schema {
+            migrations: &[&["UPDATE a SET x = 9", "nonsense"]],
+            ..FIRST
+        };
+        assert!(failing.migrate(&database).is_err());
+        assert_eq!(version_and_value(&database), (Some(5), 1));
     }
 }

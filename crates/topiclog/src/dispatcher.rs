@@ -58,7 +58,7 @@ impl<P: Platform> Randomness for PlatformRandomness<P> {
 
 impl<P: ObjectPlatform> DispatcherObject<P> {
     pub(crate) fn open(platform: P, configuration: &Configuration) -> Result<Rc<Self>, OpenError> {
-        storage::migrate(platform.sql(), dispatcher::MIGRATIONS)?;
+        storage::migrate(platform.sql(), &dispatcher::SCHEMA)?;
         Ok(Rc::new(Self {
             rules: conclave_push::Dispatcher::new(
                 configuration.push.clone(),

@@ -1,7 +1,7 @@
 //! Brings an object's database up to date, and turns a failure into the status for its callers.
 
 use conclave_grpc_web::Status;
-pub(crate) use conclave_sql::Migration;
+pub(crate) use conclave_sql::Schema;
 use conclave_sql::{MigrationError, Sql, SqlError};
 
 /// Why an object cannot be opened.
@@ -22,7 +22,7 @@ impl From<OpenError> for Status {
     }
 }
 
-/// Applies the missing `migrations`.
-pub(crate) fn migrate(sql: &impl Sql, migrations: &[Migration]) -> Result<(), OpenError> {
-    conclave_sql::migrate(sql, migrations).map_err(OpenError)
+/// Takes the database to the current version of `schema`.
+pub(crate) fn migrate(sql: &impl Sql, schema: &Schema) -> Result<(), OpenError> {
+    schema.migrate(sql).map_err(OpenError)
 }

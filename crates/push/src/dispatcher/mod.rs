@@ -35,7 +35,7 @@ pub use counts::counts;
 pub use fan_out::WAITING_MAX;
 pub use queue::READ_AHEAD_MAX;
 pub use recipients::ACCOUNT_RECIPIENTS_MAX;
-pub use schema::{MIGRATIONS, SALT_TABLE};
+pub use schema::{SALT_TABLE, SCHEMA};
 pub use sending::{Attempt, Moment};
 pub use subscriptions::{ACCOUNT_SUBSCRIBERS_MAX, RunningUpdate};
 

@@ -1,5 +1,7 @@
 //! The Dispatcher's tables.
 
+use conclave_sql::Schema;
+
 /// One row. `version` counts the updates that add topics, and `chores_ms` is when maintenance is due.
 const STATE: &str =
     "CREATE TABLE state (id INTEGER PRIMARY KEY CHECK (id = 1), version INTEGER NOT NULL, chores_ms INTEGER)";
@@ -8,8 +10,7 @@ const STATE: &str =
 const ACCOUNT: &str = "CREATE TABLE account (
     id TEXT PRIMARY KEY,
     recipients INTEGER NOT NULL,
-    subscriptions INTEGER NOT NULL DEFAULT 0,
-    turn INTEGER NOT NULL DEFAULT 0
+    subscriptions INTEGER NOT NULL DEFAULT 0
 ) WITHOUT ROWID";
 
 /// It gets no push before `rest_ms`, and none for a Welcome before `welcome_ms`. `due_ms` is NULL if nothing waits.
@@ -24,7 +25,8 @@ const RECIPIENT: &str = "CREATE TABLE recipient (
     welcome_ms INTEGER NOT NULL DEFAULT 0,
     due_ms INTEGER,
     secret_hash BLOB NOT NULL,
-    target BLOB NOT NULL
+    target BLOB NOT NULL,
+    lane INTEGER NOT NULL
 ) WITHOUT ROWID";
 
 /// The topics that a shard may be watching. `newest` is the last id that was handed over, and `version` the last update
@@ -61,8 +63,12 @@ const DELIVERY: &str = "CREATE TABLE delivery (
 /// The table that a backup must leave empty. With its row, a reader could find the address behind an account.
 pub const SALT_TABLE: &str = "account_salt";
 
-/// The statements of each version. Never edit a step that was released. Append another one.
-pub const MIGRATIONS: &[&[&str]] = &[TABLES, LANES];
+/// The Dispatcher's tables and their versions.
+pub const SCHEMA: Schema = Schema {
+    baseline: 2,
+    tables: TABLES,
+    migrations: &[],
+};
 
 const TABLES: &[&str] = &[
     STATE,
@@ -73,21 +79,12 @@ const TABLES: &[&str] = &[
     ACCOUNT,
     RECIPIENT,
     "CREATE INDEX recipient_by_expiry ON recipient (expires_ms)",
-    "CREATE INDEX recipient_by_due ON recipient (due_ms, account, host) WHERE due_ms IS NOT NULL",
+    "CREATE INDEX recipient_by_due ON recipient (lane, due_ms, id, account, host) WHERE due_ms IS NOT NULL",
+    "CREATE INDEX recipient_by_account ON recipient (account)",
     TOPIC,
     "CREATE INDEX topic_in_doubt ON topic (version) WHERE is_doubtful = 1",
     SUBSCRIPTION,
     "CREATE INDEX subscription_by_recipient ON subscription (recipient)",
     DELIVERY,
     "CREATE INDEX delivery_by_due ON delivery (recipient, due_ms, seq)",
-];
-
-/// Gives each lane a queue of its own. The accounts' turns are kept in memory.
-const LANES: &[&str] = &[
-    "ALTER TABLE account DROP COLUMN turn",
-    "DROP INDEX recipient_by_due",
-    "ALTER TABLE recipient ADD COLUMN lane INTEGER NOT NULL DEFAULT 2",
-    "UPDATE recipient SET lane = (host != 'conclave.invalid') WHERE is_web = 0",
-    "CREATE INDEX recipient_by_due ON recipient (lane, due_ms, id, account, host) WHERE due_ms IS NOT NULL",
-    "CREATE INDEX recipient_by_account ON recipient (account)",
 ];

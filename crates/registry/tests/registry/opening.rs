@@ -169,25 +169,17 @@ fn a_storage_of_a_later_schema_is_refused() {
 }
 
 #[test]
-fn a_storage_from_before_the_migrations_is_migrated_when_it_opens_and_keeps_its_key_and_agents() {
-    let file = File::new("migrated");
-    let card = registered(&file.open(None, 1).unwrap(), 1, "alice");
-    for statement in [
-        "DROP TABLE migration",
-        "ALTER TABLE foundation ADD COLUMN schema_version INTEGER NOT NULL DEFAULT 1",
-    ] {
-        file.database().execute(statement, &[]).unwrap();
-    }
-    let is_old = || {
-        file.database()
-            .query("SELECT schema_version FROM foundation", &[])
-            .is_ok()
+fn a_storage_of_an_earlier_schema_is_refused() {
+    let file = File::new("earlier");
+    drop(file.open(None, 1).unwrap());
+    file.database()
+        .execute("UPDATE migration SET version = 1", &[])
+        .unwrap();
+    let refusal = MigrationError::EarlierSchema {
+        found: 1,
+        baseline: 2,
     };
-    assert!(file.open(Some([2; 32]), 1).is_err());
-    assert!(is_old(), "a storage of another signer is left as it was");
-    let registry = file.open(None, 2).unwrap();
-    assert!(!is_old());
-    assert_eq!(registered(&registry, 1, "alice"), card);
+    assert_eq!(file.open(None, 1).err(), Some(refusal.into()));
 }
 
 #[test]

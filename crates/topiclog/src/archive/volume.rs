@@ -13,13 +13,17 @@ use conclave_sql::{Sql, SqlError, Value};
 use crate::{
     answer::{Encoded, decode_request},
     status::from_sql_error,
-    storage::Migration,
+    storage::Schema,
 };
 
-pub(crate) const MIGRATIONS: &[Migration] = &[&[
-    "CREATE TABLE chunk (name TEXT NOT NULL, start INTEGER NOT NULL, data BLOB NOT NULL, PRIMARY KEY (name, start))",
-    "CREATE TABLE was_used (id INTEGER PRIMARY KEY CHECK (id = 1))",
-]];
+pub(crate) const SCHEMA: Schema = Schema {
+    baseline: 1,
+    tables: &[
+        "CREATE TABLE chunk (name TEXT NOT NULL, start INTEGER NOT NULL, data BLOB NOT NULL, PRIMARY KEY (name, start))",
+        "CREATE TABLE was_used (id INTEGER PRIMARY KEY CHECK (id = 1))",
+    ],
+    migrations: &[],
+};
 
 /// Part of the stored format.
 const CHUNK_BYTES: usize = 64 << 10;

@@ -18,7 +18,7 @@ use crate::{
     deployment_record,
     host::{self, Layout},
     platform::{ObjectName, Platform},
-    shard::SCHEMA_VERSION,
+    shard,
 };
 
 /// How long an object may take to report its state, in milliseconds.
@@ -211,7 +211,7 @@ impl<P: Platform> Backend<P> {
             "shards": shards,
             "version": SERVER_VERSION,
             "registry": keys,
-            "schemaVersion": SCHEMA_VERSION,
+            "schemaVersion": shard::SCHEMA.current(),
             "hasFiles": objects.contains(&ObjectName::Files),
             "takenMs": self.platform.now_ns() / 1_000_000,
             "objects": Vec::from_iter(objects.iter().map(ToString::to_string)),
@@ -235,7 +235,14 @@ impl<P: Platform> Backend<P> {
                 layout.shard_count
             )));
         }
-        if plan.schema_version as usize > SCHEMA_VERSION {
+        if plan.schema_version < shard::SCHEMA.baseline {
+            return Err(Status::failed_precondition(format!(
+                "the backup has schema version {}, and this release reads none before {}; restore it with the release that made it",
+                plan.schema_version,
+                shard::SCHEMA.baseline
+            )));
+        }
+        if plan.schema_version > shard::SCHEMA.current() {
             return Err(Status::failed_precondition(
                 "the backup is from a later release; upgrade the deployment first",
             ));

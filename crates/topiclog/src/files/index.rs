@@ -13,15 +13,18 @@ use crate::archive::{
     store::Location,
 };
 
-/// `expires_ms` is NULL for a file that stays for ever. A used piece has its file's digest, and its first byte's offset.
-pub(super) const TABLES: [&str; 6] = [
-    "CREATE TABLE file (digest BLOB PRIMARY KEY, length INTEGER NOT NULL, expires_ms INTEGER) WITHOUT ROWID",
-    "CREATE INDEX file_by_expiry ON file (expires_ms) WHERE expires_ms IS NOT NULL",
-    "ALTER TABLE segment ADD COLUMN is_open INTEGER NOT NULL DEFAULT 0",
-    "ALTER TABLE segment ADD COLUMN digest BLOB",
-    "ALTER TABLE segment ADD COLUMN start INTEGER",
-    "CREATE INDEX segment_by_file ON segment (digest, start) WHERE digest IS NOT NULL",
-];
+/// `expires_ms` is NULL for a file that stays for ever.
+pub(super) const TABLE: &str =
+    "CREATE TABLE file (digest BLOB PRIMARY KEY, length INTEGER NOT NULL, expires_ms INTEGER) WITHOUT ROWID";
+pub(super) const EXPIRY_INDEX: &str =
+    "CREATE INDEX file_by_expiry ON file (expires_ms) WHERE expires_ms IS NOT NULL";
+
+// A piece is a row of the archive's table, with three more columns. A used piece has its file's digest, and its first byte's offset.
+pub(super) const PIECE_IS_OPEN: &str = "ALTER TABLE segment ADD COLUMN is_open INTEGER NOT NULL DEFAULT 0";
+pub(super) const PIECE_DIGEST: &str = "ALTER TABLE segment ADD COLUMN digest BLOB";
+pub(super) const PIECE_START: &str = "ALTER TABLE segment ADD COLUMN start INTEGER";
+pub(super) const PIECE_INDEX: &str =
+    "CREATE INDEX segment_by_file ON segment (digest, start) WHERE digest IS NOT NULL";
 
 const USE: &str = "UPDATE segment SET is_open = 0, is_used = 1, due_ms = NULL, digest = ?, start = ? \
      WHERE name = ? AND is_open RETURNING bytes";

@@ -27,11 +27,12 @@ use crate::{
     command::{Body, Command},
     platform::ObjectPlatform,
     status::{busy, from_sql_error},
-    storage::{self, Migration},
+    storage::{self, Schema},
 };
 
-const MIGRATIONS: &[Migration] = &[
-    &[
+const SCHEMA: Schema = Schema {
+    baseline: 3,
+    tables: &[
         catalog::SEGMENT_TABLE,
         catalog::DUE_INDEX,
         catalog::PROGRESS_TABLE,
@@ -39,10 +40,15 @@ const MIGRATIONS: &[Migration] = &[
         budget::TABLE,
         tickets::TABLE,
         tickets::EXPIRY_INDEX,
+        index::TABLE,
+        index::EXPIRY_INDEX,
+        index::PIECE_IS_OPEN,
+        index::PIECE_DIGEST,
+        index::PIECE_START,
+        index::PIECE_INDEX,
     ],
-    &index::TABLES,
-    &[tickets::OWN_AGENT_COLUMN],
-];
+    migrations: &[],
+};
 
 /// The bytes of pieces that are being written or read at once. Each is in memory about twice.
 const TRANSFER_BYTES_MAX: u64 = 9 * MIB;
@@ -59,7 +65,7 @@ pub(crate) struct Files<P> {
 
 impl<P: ObjectPlatform> Files<P> {
     pub(crate) fn open(platform: P, configuration: Rc<Configuration>) -> Result<Self, Status> {
-        storage::migrate(platform.sql(), MIGRATIONS)?;
+        storage::migrate(platform.sql(), &SCHEMA)?;
         let files = Self {
             store: Store::of_files(platform.clone(), configuration.archive.volume_bytes),
             platform,

@@ -15,13 +15,11 @@ pub(super) const TABLE: &str = "CREATE TABLE ticket (
     length INTEGER NOT NULL,
     payer TEXT NOT NULL,
     is_used INTEGER NOT NULL DEFAULT 0,
-    expires_ms INTEGER NOT NULL
+    expires_ms INTEGER NOT NULL,
+    is_own_agent INTEGER NOT NULL
 ) WITHOUT ROWID";
 
 pub(super) const EXPIRY_INDEX: &str = "CREATE INDEX ticket_by_expiry ON ticket (expires_ms)";
-
-pub(super) const OWN_AGENT_COLUMN: &str =
-    "ALTER TABLE ticket ADD COLUMN is_own_agent INTEGER NOT NULL DEFAULT 0";
 
 /// How long after `CreateUpload` a `PUT` may begin (ATCH-028).
 pub(super) const LIFETIME_SECONDS: u32 = 900;

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::reshard::{self, Plan, Reshard, Stage};
 
-/// Not part of the migrations, because a restore replaces those and this table must outlive it.
+/// Not part of any schema, because a restore replaces those tables and this table must outlive it.
 const TABLE: &str =
     "CREATE TABLE IF NOT EXISTS maintenance (id INTEGER PRIMARY KEY CHECK (id = 1), job BLOB NOT NULL)";
 

@@ -349,7 +349,7 @@ impl<P: ObjectPlatform> Host<P> {
             ObjectName::Registry => Program::Registry((self.open_registry)(&self.platform)?),
             ObjectName::Files => Program::Files(Box::new(Files::open(gate.clone(), configuration)?)),
             ObjectName::Archive { .. } | ObjectName::FileVolume(_) => {
-                storage::migrate(self.platform.sql(), volume::MIGRATIONS)?;
+                storage::migrate(self.platform.sql(), &volume::SCHEMA)?;
                 Program::Archive
             }
         };
@@ -369,7 +369,7 @@ impl<P: ObjectPlatform> Host<P> {
     fn job(&self) -> Result<Job, Status> {
         let job = match self.job.take() {
             Some(job) => job,
-            // The alarm may be missing: the platform has given up on it, or an older release has stored the job.
+            // The alarm may be missing, because the platform has given up on it.
             None => Job::load(self.platform.sql())
                 .inspect(|job| self.arm_takeover(job))
                 .map_err(from_sql_error)?,

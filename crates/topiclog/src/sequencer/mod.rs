@@ -24,12 +24,16 @@ use crate::{
     deployment_record::{self, DeploymentRecordStore},
     platform::{ObjectName, ObjectPlatform},
     status,
-    storage::{self, Migration, OpenError},
+    storage::{self, OpenError, Schema},
 };
 use allocator::Allocator;
 pub use allocator::{ALLOCATION_COUNT_MAX, MARK_STEP, SEQUENCE_ID_MAX};
 
-const MIGRATIONS: &[Migration] = &[&[deployment_record::TABLE, allocator::TABLE]];
+const SCHEMA: Schema = Schema {
+    baseline: 1,
+    tables: &[deployment_record::TABLE, allocator::TABLE],
+    migrations: &[],
+};
 
 /// How long the Sequencer waits for a shard's report, in milliseconds.
 const REPORT_DEADLINE_MS: u32 = 5_000;
@@ -50,7 +54,7 @@ impl<P: ObjectPlatform> Sequencer<P> {
     /// # Errors
     /// [`OpenError`]; opening can be retried.
     pub fn open(platform: P, configuration: Rc<Configuration>) -> Result<Rc<Self>, OpenError> {
-        storage::migrate(platform.sql(), MIGRATIONS)?;
+        storage::migrate(platform.sql(), &SCHEMA)?;
         let deployment_record =
             DeploymentRecordStore::open(platform.clone(), configuration, ObjectName::Sequencer)?;
         Ok(Rc::new(Self {

@@ -79,8 +79,7 @@ use crate::{
 pub(crate) use archiving::loan;
 pub(crate) use freezing::Access;
 
-/// The latest version of a shard's tables.
-pub(crate) const SCHEMA_VERSION: usize = schema::MIGRATIONS.len();
+pub(crate) use schema::SCHEMA;
 
 /// One shard.
 #[derive(Debug)]
@@ -119,7 +118,7 @@ impl<P: ObjectPlatform> Shard<P> {
         configuration: Rc<Configuration>,
         access: Access,
     ) -> Result<Rc<Self>, OpenError> {
-        storage::migrate(platform.sql(), schema::MIGRATIONS)?;
+        storage::migrate(platform.sql(), &SCHEMA)?;
         let deployment_record = DeploymentRecordStore::open(
             platform.clone(),
             Rc::clone(&configuration),

@@ -15,6 +15,7 @@ pub(super) const TABLE: &str = "CREATE TABLE prepared (
     is_commit_or_proposal INTEGER NOT NULL,
     retention INTEGER NOT NULL,
     body BLOB NOT NULL,
+    inviter BLOB NOT NULL,
     PRIMARY KEY (tx, position)
 ) WITHOUT ROWID";
 
@@ -33,8 +34,6 @@ pub(super) const ASSOCIATION_TABLE: &str = "CREATE TABLE prepared_association (
     is_live INTEGER NOT NULL,
     PRIMARY KEY (tx, position)
 ) WITHOUT ROWID";
-
-pub(super) const INVITER_COLUMN: &str = "ALTER TABLE prepared ADD COLUMN inviter BLOB NOT NULL DEFAULT x''";
 
 const INSERT: &str = "INSERT INTO prepared \
      (tx, position, topic, hash, is_commit_or_proposal, retention, body, inviter) VALUES (?, ?, ?, ?, ?, ?, ?, ?)";

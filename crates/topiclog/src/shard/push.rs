@@ -21,10 +21,9 @@ use crate::{
     status::from_sql_error,
 };
 
-pub(super) const TABLES: &[&str] = &[
-    "CREATE TABLE push_topic (topic BLOB PRIMARY KEY, version INTEGER NOT NULL) WITHOUT ROWID",
-    "CREATE TABLE push_event (seq INTEGER PRIMARY KEY, event BLOB NOT NULL)",
-];
+pub(super) const TOPIC_TABLE: &str =
+    "CREATE TABLE push_topic (topic BLOB PRIMARY KEY, version INTEGER NOT NULL) WITHOUT ROWID";
+pub(super) const EVENT_TABLE: &str = "CREATE TABLE push_event (seq INTEGER PRIMARY KEY, event BLOB NOT NULL)";
 
 /// The most envelopes in one hand-over.
 const HAND_OVER_EVENTS: u32 = 256;

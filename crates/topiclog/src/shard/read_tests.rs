@@ -11,7 +11,7 @@ use crate::{
 
 fn database() -> Database {
     let database = Database::in_memory().expect("a database");
-    storage::migrate(&database, schema::MIGRATIONS).expect("the schema");
+    storage::migrate(&database, &schema::SCHEMA).expect("the schema");
     database
 }
 

@@ -5,8 +5,8 @@
 //! has moved. So reading metadata skips the body's pages.
 //! Nanosecond timestamps are 8-byte big-endian blobs, because they exceed the SQL interface's integer range.
 
-use super::{associations, conditions, decide, prepared, retention, times, usage};
-use crate::{archive::catalog, deployment_record, sequencer::allocator, storage::Migration};
+use super::{associations, conditions, decide, ids, loan, prepared, push, retention, times, usage};
+use crate::{archive::catalog, deployment_record, sequencer::allocator, storage::Schema};
 
 /// `segment`, `archived_start` and `archived_bytes` are set together, and `body` is then empty.
 const ENVELOPE_TABLE: &str = "CREATE TABLE envelope (
@@ -22,12 +22,13 @@ const ENVELOPE_TABLE: &str = "CREATE TABLE envelope (
     archived_bytes INTEGER
 )";
 
-/// Never edit a step that was released. Append another one. A new table also needs a destination in `split`.
-pub(super) const MIGRATIONS: &[Migration] = &[
-    &[
+/// A new table also needs a destination in `split`.
+pub(crate) const SCHEMA: Schema = Schema {
+    baseline: 5,
+    tables: &[
         deployment_record::TABLE,
         allocator::TABLE,
-        super::ids::TABLE,
+        ids::TABLE,
         "CREATE TABLE topic (id INTEGER PRIMARY KEY, topic BLOB NOT NULL UNIQUE)",
         ENVELOPE_TABLE,
         "CREATE UNIQUE INDEX envelope_by_topic ON envelope (topic_id, seq)",
@@ -47,9 +48,10 @@ pub(super) const MIGRATIONS: &[Migration] = &[
         catalog::DELETION_TRIGGER,
         catalog::PROGRESS_TABLE,
         catalog::FIRST_PROGRESS,
+        times::TABLE,
+        push::TOPIC_TABLE,
+        push::EVENT_TABLE,
+        loan::TABLE,
     ],
-    &[times::TABLE],
-    super::push::TABLES,
-    &[super::loan::TABLE],
-    &[prepared::INVITER_COLUMN],
-];
+    migrations: &[],
+};

@@ -170,7 +170,7 @@ mod tests {
     #[test]
     fn every_table_of_a_shard_has_a_destination() {
         let database = Database::in_memory().expect("a database");
-        conclave_sql::migrate(&database, crate::shard::schema::MIGRATIONS).expect("the tables");
+        crate::shard::SCHEMA.migrate(&database).expect("the tables");
         let tables = database.query(
             "SELECT name FROM sqlite_master WHERE type = 'table' ORDER BY name",
             &[],

@@ -1,6 +1,6 @@
 //! Tests push under load, in virtual time: its rate, who waits for whom, and that no query reads a whole table.
 
-use conclave_push::dispatcher::{MIGRATIONS, READ_AHEAD_MAX};
+use conclave_push::dispatcher::READ_AHEAD_MAX;
 use conclave_topiclog::platform::ObjectName;
 
 use super::{
@@ -248,34 +248,4 @@ fn a_waiting_recipient_that_moves_to_another_host_does_not_wait_for_the_old_one(
     moved.register().expect("retargeted");
     world.settle();
     assert_eq!(moved.pushed(), [id]);
-}
-
-#[test]
-fn the_recipients_of_the_first_schema_get_their_lanes_and_their_waiting_pushes() {
-    let world = world();
-    let recipients = [
-        world.recipient(1).at(OWN_AGENT).subscribed(&PLAIN_TOPIC),
-        world.webhook(2, &PLAIN_TOPIC),
-        world.browser(3, &PLAIN_TOPIC),
-    ];
-    world.receivers().answer("https://", 200, 5_000);
-    publish_notice(&world);
-    world.crash(DISPATCHER);
-    let old_index = MIGRATIONS[0]
-        .iter()
-        .find(|text| text.contains("recipient_by_due"));
-    for statement in [
-        "DROP INDEX recipient_by_due",
-        "DROP INDEX recipient_by_account",
-        "ALTER TABLE recipient DROP COLUMN lane",
-        "ALTER TABLE account ADD COLUMN turn INTEGER NOT NULL DEFAULT 0",
-        old_index.expect("an index"),
-        "DELETE FROM migration WHERE version > 1",
-    ] {
-        world.run_sql(DISPATCHER, statement);
-    }
-    world.advance_ms(60_000);
-    assert!(recipients.iter().all(|recipient| recipient.arrivals().len() == 2));
-    let rows = world.run_sql(DISPATCHER, "SELECT group_concat(lane ORDER BY id) FROM recipient");
-    assert_eq!(rows[0].text(0), Ok("0,1,2"));
 }

@@ -170,15 +170,16 @@ fn a_backup_that_does_not_fit_is_refused_before_anything_stops() {
     for (field, value) in [
         ("identifier", json!("other")),
         ("shards", json!(2)),
+        ("schemaVersion", json!(4)),
         ("schemaVersion", json!(1_000)),
     ] {
         let mut changed = manifest.clone();
-        changed[field] = value;
+        changed[field] = value.clone();
         assert_eq!(
             code(world.operate("restore-begin", &changed)),
             Code::FailedPrecondition
         );
-        say_everywhere(&world, field);
+        say_everywhere(&world, &format!("{field} {value}"));
     }
 }
 
