@@ -22,7 +22,6 @@ pub struct GapDetector {
     /// The shortest retention time seen on an envelope; `None` if unknown or unlimited.
     kept_for_ms: Option<u64>,
     /// When the last absence beyond the retention time ended. A conversation that is loaded later has missed as much.
-    #[serde(default)]
     gap_until_ms: u64,
     /// The value of `followed_until_ms` at the last save.
     #[serde(skip)]

@@ -41,18 +41,8 @@ pub struct Layouts {
 impl Layouts {
     /// The layouts of this release. For a new one, append its migration, and run `tests/fixtures/record_store.mjs`.
     pub const RELEASED: Layouts = Layouts {
-        baseline: 5,
-        migrations: &[
-            Migration {
-                added: &[Table::Tombstones],
-                rewrite: None,
-            },
-            // A conversation's state may have a MAC, which an older release would take for corruption.
-            Migration {
-                added: &[],
-                rewrite: None,
-            },
-        ],
+        baseline: 7,
+        migrations: &[],
     };
 
     /// The layout of new and migrated stores.

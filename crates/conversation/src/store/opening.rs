@@ -84,7 +84,7 @@ pub enum OpeningRefusal {
     },
     /// `pre-reset`.
     #[error(
-        "this store (layout {version}) is older than any that this release migrates: keep it, and open it with an earlier release first"
+        "this store (layout {version}) is older than any that this release reads: keep it, and open it with the release that wrote it"
     )]
     PreReset {
         /// The store's layout version.

@@ -1,4 +1,4 @@
-//! Opens a recorded store of layout 5. A change that breaks it needs a migration.
+//! Opens the recorded store of the baseline layout. A change that breaks it needs a migration.
 
 use conclave_conversation::engine::{Context, Engine, Local, OpenError, Startup, admit_outbox, history};
 use conclave_conversation::store::migration::Layouts;
@@ -12,7 +12,7 @@ use conclave_crypto::{AgentKey, EncodedAgentCard, PublicJwk, WireVersions, base6
 use serde_json::Value;
 
 /// `[key, row]` for every row of every table. A certified record is in base64url.
-const STORE: &str = include_str!("../../../../tests/fixtures/store_v5.json");
+const STORE: &str = include_str!("../../../../tests/fixtures/store_v7.json");
 
 /// The engine's rows, and the shell's own values by name.
 fn recorded() -> (Snapshot, Vec<(String, String)>) {

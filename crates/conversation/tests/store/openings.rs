@@ -111,8 +111,8 @@ fn a_newer_release_may_have_other_tables_and_say_more_in_its_schema_row() {
 
 // CONV-G01
 #[test]
-fn a_store_with_signatures_in_the_older_wire_format_is_pre_reset() {
-    for version in [1, 2] {
+fn a_store_from_before_the_first_release_is_pre_reset() {
+    for version in 1..=6 {
         assert_eq!(
             opening::judge(&used(&row(version, None)), Layouts::RELEASED),
             Err(OpeningRefusal::PreReset { version })
