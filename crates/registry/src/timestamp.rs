@@ -70,11 +70,8 @@ impl<S: Sql> Registry<S> {
         })
     }
 
-    /// The canonical JSON of the agents' states. It is empty without agents, as clients of release 0.4 expect.
+    /// The canonical JSON of the agents' states.
     fn states_json(&self, agent_ids: &[String]) -> Result<String, Status> {
-        if agent_ids.is_empty() {
-            return Ok(String::new());
-        }
         if agent_ids.len() > TIMESTAMP_AGENTS_MAX {
             let message = format!("agent_ids: at most {TIMESTAMP_AGENTS_MAX}");
             return Err(Status::invalid_argument(message));

@@ -163,7 +163,7 @@ pub struct TimestampResponse {
     /// As in GetSignerResponse.
     #[prost(bytes = "bytes", tag = "3")]
     pub rotations: ::prost::bytes::Bytes,
-    /// JCS of an object with `{"since":…,"state":…}` for each of `agent_ids`; empty if there are none. `state` is "active",
+    /// JCS of an object with `{"since":…,"state":…}` for each of `agent_ids`. `state` is "active",
     /// "retired", "suspended" or "unknown". `since` is the time of a retirement, and otherwise null.
     #[prost(string, tag = "4")]
     pub states: ::prost::alloc::string::String,

@@ -2,6 +2,8 @@
 //!
 //! They are canonical JSON, but no values of the conversation protocol. `docs/evidence.md` shows them.
 
+use std::cmp::Ordering;
+
 use conclave_crypto::timestamp::Timestamp;
 use conclave_crypto::user::UserId;
 use conclave_crypto::{PublicKey, Signature, base64url, canonical_json};
@@ -13,11 +15,11 @@ use crate::binding::{Head, HeadRole, HeadStatement, Pending};
 /// Every cover line starts like this, and no value of the protocol does.
 pub(super) const PREFIX: &str = r#"{"kind":"export_"#;
 
-/// The format that is written and read.
-const VERSION: u64 = 3;
+/// The only version of the header that is written and read.
+const HEADER_VERSION: u64 = 3;
 
-/// A timestamp with states has this version, so that an earlier checker calls the file too new, and not damaged.
-const STATES_VERSION: u64 = 4;
+/// The only version of the timestamp that is written and read.
+const TIMESTAMP_VERSION: u64 = 4;
 
 /// A line before or after the history, well formed but not verified.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,7 +51,7 @@ impl CoverLine {
                 is_timestamped,
                 users,
             } => format!(
-                r#"{PREFIX}header","registryKey":"{}","rotations":"{}","timestamped":{is_timestamped},{}"version":{VERSION}}}"#,
+                r#"{PREFIX}header","registryKey":"{}","rotations":"{}","timestamped":{is_timestamped},{}"version":{HEADER_VERSION}}}"#,
                 base64url::encode(registry_key.as_bytes()),
                 base64url::encode(rotations),
                 users_member(users),
@@ -69,11 +71,12 @@ impl CoverLine {
                 statement.pending.unfinished,
             ),
             Self::Timestamp(timestamp, rotations) => format!(
-                r#"{PREFIX}timestamp","rotations":"{}","sha256":"{}","signature":"{}",{}}}"#,
+                r#"{PREFIX}timestamp","rotations":"{}","sha256":"{}","signature":"{}","states":{},"time":"{}","version":{TIMESTAMP_VERSION}}}"#,
                 base64url::encode(rotations),
                 base64url::encode(&timestamp.hash),
                 base64url::encode(timestamp.signature.as_bytes()),
-                last_members(timestamp),
+                timestamp.states,
+                timestamp.time,
             ),
         }
     }
@@ -81,17 +84,11 @@ impl CoverLine {
     /// Parses a line, without its line feed.
     ///
     /// # Errors
-    /// [`ExportProblem::NewerFormat`], or [`ExportProblem::MalformedCover`] unless [`encode`](Self::encode) gives these bytes.
+    /// [`ExportProblem::OlderFormat`] or [`ExportProblem::NewerFormat`] for another version. Otherwise
+    /// [`ExportProblem::MalformedCover`] unless [`encode`](Self::encode) gives these bytes.
     pub fn parse(bytes: &[u8]) -> Result<Self, ExportProblem> {
         let value: Value = canonical_json::read(bytes).map_err(|_| ExportProblem::MalformedCover)?;
-        let newest = if value["states"].is_null() {
-            VERSION
-        } else {
-            STATES_VERSION
-        };
-        if value["version"].as_u64() > Some(newest) {
-            return Err(ExportProblem::NewerFormat);
-        }
+        check_version(&value)?;
         Self::from_json(&value)
             .filter(|line| line.encode().as_bytes() == bytes)
             .ok_or(ExportProblem::MalformedCover)
@@ -139,15 +136,12 @@ impl CoverLine {
             "export_ending" => Self::Head(HeadRole::Exporter, statement()?),
             "export_timestamp" => {
                 let hash = base64url::decode_array(text("sha256")?).ok()?;
-                let states = match &value["states"] {
-                    Value::Null => String::new(),
-                    states => String::from_utf8(canonical_json::try_encode(states).ok()?).ok()?,
-                };
+                let states = canonical_json::try_encode(value.get("states")?).ok()?;
                 Self::Timestamp(
                     Timestamp {
                         hash,
                         time: time()?,
-                        states,
+                        states: String::from_utf8(states).ok()?,
                         signature: signature()?,
                     },
                     rotations()?,
@@ -158,12 +152,18 @@ impl CoverLine {
     }
 }
 
-/// Encodes the members of a timestamp's line that follow its signature.
-fn last_members(Timestamp { states, time, .. }: &Timestamp) -> String {
-    if states.is_empty() {
-        return format!(r#""time":"{time}""#);
+/// Tells a line of another release from a damaged one.
+fn check_version(line: &Value) -> Result<(), ExportProblem> {
+    let known = match line["kind"].as_str() {
+        Some("export_header") => HEADER_VERSION,
+        Some("export_timestamp") => TIMESTAMP_VERSION,
+        _ => return Ok(()),
+    };
+    match line["version"].as_u64().cmp(&Some(known)) {
+        Ordering::Less => Err(ExportProblem::OlderFormat),
+        Ordering::Equal => Ok(()),
+        Ordering::Greater => Err(ExportProblem::NewerFormat),
     }
-    format!(r#""states":{states},"time":"{time}","version":{STATES_VERSION}"#)
 }
 
 /// Encodes `"users":[…],`, or nothing if there are none.

@@ -45,7 +45,10 @@ pub enum ExportProblem {
     /// A header, confirmation, ending or timestamp is not in its exact form.
     #[error("not a well-formed header, confirmation, ending or timestamp")]
     MalformedCover,
-    /// The header has a version that this release does not know.
+    /// The header or the timestamp has no version, or one from before the first release.
+    #[error("the file has an older format than this verifier reads")]
+    OlderFormat,
+    /// The header or the timestamp has the version of a later release.
     #[error("the file has a newer format than this verifier reads")]
     NewerFormat,
     /// The header names another key than the trusted one.
@@ -88,6 +91,7 @@ impl ExportProblem {
             | Self::Item(_)
             | Self::MalformedCover
             | Self::Membership(MembershipError::Malformed(_)) => "malformed",
+            Self::OlderFormat => "older-format",
             Self::NewerFormat => "newer-format",
             Self::OtherRegistry | Self::Membership(MembershipError::Card { .. }) => "other-registry",
             Self::EndsWithinLine | Self::Cut => "cut",

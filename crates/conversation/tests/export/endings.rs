@@ -44,7 +44,7 @@ fn statement(members: usize, signer: usize, role: HeadRole, head: Head) -> Vec<u
 }
 
 fn timestamp(lines: &[Vec<u8>], key: &AgentKey, rotations: &[u8]) -> Vec<u8> {
-    timestamp_with(lines, key, rotations, "")
+    timestamp_with(lines, key, rotations, "{}")
 }
 
 fn timestamp_with(lines: &[Vec<u8>], key: &AgentKey, rotations: &[u8], states: &str) -> Vec<u8> {
@@ -106,9 +106,9 @@ fn the_states_in_a_timestamp_cannot_be_changed_or_removed() {
         (vec![(STATES, "{}")], ExportProblem::ForeignTimestamp),
         (
             vec![(states.as_str(), ""), (version, "")],
-            ExportProblem::ForeignTimestamp,
+            ExportProblem::OlderFormat,
         ),
-        (vec![(version, "")], ExportProblem::MalformedCover),
+        (vec![(states.as_str(), "")], ExportProblem::MalformedCover),
         (
             vec![(r#""since":"#, r#""since": "#)],
             ExportProblem::MalformedCover,
@@ -199,7 +199,8 @@ fn a_changed_time_role_or_form_is_refused() {
         (ENDING, "_ending", "_confirmation", ExportProblem::ForeignEnding),
         (ENDING, "}", r#","x":1}"#, ExportProblem::MalformedCover),
         (TIMESTAMP, "2026-", "2025-", ExportProblem::ForeignTimestamp),
-        (0, ":3}", ":5}", ExportProblem::NewerFormat),
+        (0, ":3}", ":2}", ExportProblem::OlderFormat),
+        (0, ":3}", ":4}", ExportProblem::NewerFormat),
     ] {
         assert_eq!(
             problem_after(|lines| replace(&mut lines[line], from, to)),

@@ -113,6 +113,7 @@ fn after_a_rotation_the_first_key_still_leads_to_the_signer() {
         &b"conclave/registry/v1/timestamp\0"[..],
         &[1; 32],
         answer.time.as_bytes(),
+        b"{}",
     ]
     .concat();
     let signature = Signature::from_bytes(answer.signature[..].try_into().unwrap()).unwrap();

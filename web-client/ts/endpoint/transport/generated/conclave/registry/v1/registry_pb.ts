@@ -370,7 +370,7 @@ export type TimestampResponse = Message<"conclave.registry.v1.TimestampResponse"
   rotations: Uint8Array;
 
   /**
-   * JCS of an object with `{"since":…,"state":…}` for each of `agent_ids`; empty if there are none. `state` is "active",
+   * JCS of an object with `{"since":…,"state":…}` for each of `agent_ids`. `state` is "active",
    * "retired", "suspended" or "unknown". `since` is the time of a retirement, and otherwise null.
    *
    * @generated from field: string states = 4;
