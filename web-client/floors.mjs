@@ -1,8 +1,7 @@
-// Who may import whom in @conclave/client and @conclave/approvals, as rules for dependency-cruiser. `npm run lint` checks them.
+// Who may import whom in @conclave/client, as rules for dependency-cruiser. `npm run lint` checks them.
 // Imports of types count too.
 
 const TS = "^web-client/ts/";
-const APPROVALS = "^apps/approvals/src/";
 
 /** The wasm module with its glue, and the two scripts that must lie beside it. They belong to `endpoint/`. */
 const BESIDE_THE_MODULE = [`${TS}(module_address|worker_starters)\\.ts$`, "/conclave_web_client(\\.js|_bg\\.wasm)$"];
@@ -10,14 +9,11 @@ const BESIDE_THE_MODULE = [`${TS}(module_address|worker_starters)\\.ts$`, "/conc
 /** The one library that a rule imports. The package has it only in the script of that rule. */
 const BIDI_LIBRARY = "node_modules/bidi-js/";
 
-const CLIENT_ENTRIES = "^@conclave/client(/(app|cloudflare|extension|react|service-worker|verify))?$";
-
-/** The features of each package, lowest first. A feature imports only those before it, so they form no cycle. */
-const CLIENT_FEATURES = [
+/** The features, lowest first. A feature imports only those before it, so they form no cycle. */
+const FEATURES = [
   "live",
   "posts",
   "users",
-  "value_view",
   "evidence",
   "serve",
   "conversations",
@@ -27,57 +23,19 @@ const CLIENT_FEATURES = [
   "chat",
   "cloudflare",
 ];
-const APPROVALS_FEATURES = [
-  "tables",
-  "statements",
-  "receipt",
-  "delivery",
-  "asking",
-  "deciding",
-  "card",
-  "notifications",
-  "receipt_store",
-  "http",
-  "object",
-];
 
-/**
- * Returns one rule for each feature, and one for the folders that are not listed.
- * @param {string} root
- * @param {string[]} features
- * @returns {import("dependency-cruiser").IForbiddenRuleType[]}
- */
-function inOrder(root, features) {
-  const anyOf = (/** @type {string[]} */ names) => `${root}(${names.join("|")})/`;
-  const inAFolder = `${root}[^/]+/`;
-  return [
-    ...features.map((feature, index) => ({
-      name: "no-cycle-of-features",
-      comment: "Move what both features need into the lower one.",
-      severity: /** @type {const} */ ("error"),
-      from: { path: anyOf([feature]) },
-      to: { path: inAFolder, pathNot: anyOf(features.slice(0, index + 1)) },
-    })),
-    {
-      name: "every-feature-is-listed",
-      comment: "Add the folder to its list in web-client/floors.mjs.",
-      severity: "error",
-      from: {},
-      to: { path: inAFolder, pathNot: anyOf(features) },
-    },
-  ];
-}
+const IN_A_FEATURE = `${TS}app/[^/]+/`;
+const anyOf = (/** @type {string[]} */ features) => `${TS}app/(${features.join("|")})/`;
 
 /** @type {import("dependency-cruiser").IConfiguration} */
 export default {
   forbidden: [
     {
       name: "rules-import-only-rules",
-      // The lint rule `conclave/pure-imports` checks the names that a rule takes from the client's entries.
       comment: "A rule does no I/O. Pass it the facts that it needs.",
       severity: "error",
       from: { path: "/rules/" },
-      to: { pathNot: ["/rules/", CLIENT_ENTRIES, BIDI_LIBRARY] },
+      to: { pathNot: ["/rules/", BIDI_LIBRARY] },
     },
     {
       name: "the-floor-imports-only-itself",
@@ -123,21 +81,26 @@ export default {
       from: { path: `${TS}(rules|endpoint)/` },
       to: { circular: true },
     },
-    ...inOrder(`${TS}app/`, CLIENT_FEATURES),
-    ...inOrder(APPROVALS, APPROVALS_FEATURES),
+    ...FEATURES.map((feature, index) => ({
+      name: "no-cycle-of-features",
+      comment: "Move what both features need into the lower one.",
+      severity: /** @type {const} */ ("error"),
+      from: { path: anyOf([feature]) },
+      to: { path: IN_A_FEATURE, pathNot: anyOf(FEATURES.slice(0, index + 1)) },
+    })),
+    {
+      name: "every-feature-is-listed",
+      comment: "Add the folder to the list in web-client/floors.mjs.",
+      severity: "error",
+      from: {},
+      to: { path: IN_A_FEATURE, pathNot: anyOf(FEATURES) },
+    },
     {
       name: "the-client-imports-no-package-of-ours",
-      comment: "The client works without approvals, and imports its own files by their paths.",
+      comment: "The client imports its own files by their paths.",
       severity: "error",
       from: { path: TS },
       to: { path: ["^@conclave/", "^(apps|target)/"], pathNot: BESIDE_THE_MODULE },
-    },
-    {
-      name: "approvals-import-only-entry-points",
-      comment: "Import it from an entry point of @conclave/client. If none has it, add it to ts/extension.ts.",
-      severity: "error",
-      from: { path: APPROVALS },
-      to: { pathNot: [APPROVALS, CLIENT_ENTRIES, "^(react|cloudflare:workers)$", "node_modules/react/"] },
     },
   ],
   options: {

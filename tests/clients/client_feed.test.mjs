@@ -72,16 +72,6 @@ function start(t, { failures = [], streams = true } = {}) {
   return Object.assign(world, { feed, eventsOf, takeAll, received });
 }
 
-test("a query shows that a silent stream is behind", async (t) => {
-  const { feed, stored, received } = start(t);
-  await received(1);
-  await feed.refreshHeads([topic.topic]);
-  assert.equal(feed.isReadToHead(1n), true);
-  stored.push(3n);
-  await feed.refreshHeads([topic.topic]);
-  assert.equal(feed.isReadToHead(1n), false);
-});
-
 // CONV-H15
 test("a dropped connection, a 503 and a 429 are retried without reporting the endpoint offline", async (t) => {
   const world = start(t, { failures: [dropped, httpStatus(503), httpStatus(429)] });

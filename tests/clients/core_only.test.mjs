@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
 import { build } from "esbuild";
+import { ENTRY_POINTS } from "../../www/build/entry_points.mjs";
 import { makeProject } from "../support/project.mjs";
 
 /** Each is a folder in `dist/app/`. */
@@ -19,7 +20,7 @@ describe("the bundle of an app", () => {
       absWorkingDir: project.path,
       bundle: true,
       format: "esm",
-      external: ["react"],
+      external: ["react", "cloudflare:workers", "*.wasm"],
       metafile: true,
       write: false,
     });
@@ -30,6 +31,11 @@ describe("the bundle of an app", () => {
   test("has none of the layers above Endpoint if the app imports only Endpoint, in the page or in its worker", async () => {
     assert.deepEqual(await layersIn('export { Endpoint } from "@conclave/client";'), []);
     assert.deepEqual(await layersIn('import "./node_modules/@conclave/client/dist/conclave_worker.js";'), []);
+  });
+
+  test("needs no further package for any entry point", async () => {
+    const everything = ENTRY_POINTS.map(([name], at) => `export * as entry${at} from "${name}";`);
+    assert.deepEqual(await layersIn(everything.join("\n")), LAYERS);
   });
 
   test("has each layer that the app imports", async () => {

@@ -57,9 +57,9 @@ test("a wait that is longer than one timer ends at its time", async (t) => {
 });
 
 test("only timer.ts gives the runtime a delay that is not a constant", () => {
-  const files = ["web-client/ts", "apps/approvals/src"].flatMap((folder) =>
-    fs.readdirSync(path.join(root, folder), { recursive: true }).map((name) => `${folder}/${name}`),
-  );
+  const files = fs
+    .readdirSync(path.join(root, "web-client/ts"), { recursive: true })
+    .map((name) => `web-client/ts/${name}`);
   const found = [];
   for (const file of files) {
     // In node/, `setTimeout` is that of `node:timers/promises`.

@@ -5,16 +5,12 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { test } from "node:test";
 import { inspect } from "node:util";
-import * as approvals from "../../target/approvals-package/dist/index.js";
-import * as receipts from "../../target/approvals-package/dist/verify.js";
 import * as app from "../../target/client-package/dist/app.js";
 import { Backend } from "../../target/client-package/dist/backend.js";
-import { Clock, createLog } from "../../target/client-package/dist/extension.js";
 import { Endpoint } from "../../target/client-package/dist/index.js";
 import { CredentialSource } from "../../target/client-package/dist/endpoint/transport/credential.js";
 
 const DIST = new URL("../../target/client-package/dist/", import.meta.url);
-const APPROVALS = new URL("../../target/approvals-package/dist/", import.meta.url);
 
 test("a credential that cannot be a header is refused, without showing it", async () => {
   for (const credential of ["secret\nmore", async () => "<html>\nsecret</html>", "secret…"]) {
@@ -77,33 +73,11 @@ function takingOptions(file) {
 
 test("every public function that takes options refuses unknown ones, before it does any work", async () => {
   const checked = [];
-  // An endpoint that never answers, so the parts that a list starts do nothing.
-  const never = () => new Promise(() => {});
-  const values = { get: never, list: never, scan: () => ({ next: never }) };
-  const idle = {
-    state: { connection: {}, posts: [] },
-    limits: {},
-    log: createLog({}),
-    clock: new Clock(),
-    values,
-    exemptValues: values,
-    closed: never(),
-    pendingSends: { track: (work) => work },
-    events: () => [],
-    onEvent: () => undefined,
-  };
-  const list = approvals.approvals(idle);
   for (const [file, ...holders] of [
     ["endpoint/endpoint.d.ts", Endpoint, Endpoint.prototype],
     ["endpoint/endpoint_base.d.ts", Object.getPrototypeOf(Endpoint.prototype)],
     ["endpoint/backend/backend.d.ts", Backend, Backend.prototype],
     ["endpoint/verify.d.ts", await import(new URL("verify.js", DIST))],
-    ...["deciding/approvals", "deciding/list", "asking/request"].map((name) => [
-      `${APPROVALS}${name}.d.ts`,
-      approvals,
-      list,
-    ]),
-    ...["verify_approval", "check"].map((name) => [`${APPROVALS}receipt/${name}.d.ts`, receipts]),
     ...[
       "conversations/address_with",
       "conversations/conversations",
@@ -116,7 +90,7 @@ test("every public function that takes options refuses unknown ones, before it d
     for (const [name, position] of takingOptions(file)) {
       const run = holders.map((holder) => Object.hasOwn(holder, name) && holder[name]).find(Boolean);
       for (const options of [{ nonsense: 1 }, AbortSignal.abort()]) {
-        const call = async () => (await run(...Array(position).fill(idle, 0, 1), options)).next();
+        const call = async () => (await run(...Array(position), options)).next();
         await assert.rejects(call, { code: /^invalid-/, message: /no option `nonsense`|must be an object/ }, name);
       }
       checked.push(name);
@@ -133,8 +107,6 @@ test("every public function that takes options refuses unknown ones, before it d
     "newest",
     "verify",
     "checkExport",
-    "requestApproval",
-    "verifyApproval",
   ])
     assert.ok(checked.includes(name), `the declaration of ${name} was not understood`);
 });

@@ -4,8 +4,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { test } from "node:test";
 import { calculateJwkThumbprintUri } from "jose";
-import { checkFile, reportText } from "../../target/approvals-package/dist/verify.js";
-import { checkExport, fingerprintOf, verify } from "../../target/client-package/dist/verify.js";
+import { checkExport, fingerprintOf, reportText } from "../../target/client-package/dist/verify.js";
 import { explain } from "../../target/client-package/dist/app/evidence/wording.js";
 import { compare } from "../../www/verify/comparison.ts";
 
@@ -13,7 +12,7 @@ const read = (file) => fs.readFileSync(new URL(`../../${file}`, import.meta.url)
 const sample = read("www/verify/sample.jsonl");
 const lines = sample.split(/(?<=\n)/);
 const key = { kty: "OKP", crv: "Ed25519", x: JSON.parse(lines[0]).registryKey };
-const [old, oldKey] = ["history.jsonl", "registry.json"].map((file) =>
+const [bare, bareKey] = ["history.jsonl", "registry.json"].map((file) =>
   read(`crates/conversation/tests/export/${file}`),
 );
 const check = (parts, options) => checkExport(new Blob([parts].flat()), options);
@@ -27,7 +26,7 @@ test("a file is only intact until its key is compared, in any of the key's forms
     (await fingerprintOf(jwk)).toLowerCase(),
   ];
   for (const form of await formsOf(key)) assert.equal((await check(sample, { key: form })).verdict, "verified");
-  for (const form of await formsOf(JSON.parse(oldKey)))
+  for (const form of await formsOf(JSON.parse(bareKey)))
     assert.equal((await check(sample, { key: form })).headline, "The server does not match");
   for (const form of ["", "null", (await fingerprintOf(key)).slice(0, -1)])
     await assert.rejects(check(sample, { key: form }), { code: "invalid-options" });
@@ -71,9 +70,9 @@ test("harmless damage is undone and named, and hides no tampering", async () => 
   assert.equal((await check(sample.slice(0, -20), { key })).result.problem, "cut");
 });
 
-test("an old file and a stripped one need a key, and prove neither their end nor a time", async () => {
+test("a bare history and a stripped one need a key, and prove neither their end nor a time", async () => {
   for (const [parts, trusted] of [
-    [old, oldKey],
+    [bare, bareKey],
     [lines.slice(1, 4), key],
   ]) {
     assert.partialDeepStrictEqual(await check(parts), { verdict: "failed", needsKey: true });
@@ -90,8 +89,9 @@ test("an old file and a stripped one need a key, and prove neither their end nor
 test("a confirmation of an earlier post, with an old or future date, or that may hide a post, does not count in full", async () => {
   const { result } = await check(sample);
   const supportWith = (change) =>
-    explain({ ...result, complete: result.complete.with(1, { ...result.complete[1], ...change }) }, true).findings[1]
-      .support;
+    explain({ ...result, complete: result.complete.with(1, { ...result.complete[1], ...change }) }, true).findings.find(
+      ({ topic }) => topic === "completeness",
+    ).support;
   assert.deepEqual(
     [
       {},
@@ -196,30 +196,41 @@ test("a hostile file fails without an exception, and cannot write to the termina
   }
 });
 
-test("the export of a thread gets one sentence, which names the release that can check it", async () => {
-  const file = new Blob(['{"kind":"thread_header","version":1}\n']);
-  const summary = "This is the export of a thread: check it with Conclave 0.4.0.";
-  for (const check of [checkExport, checkFile])
-    assert.partialDeepStrictEqual(await check(file), { verdict: "failed", needsKey: false, summary });
-  assert.partialDeepStrictEqual(await verify(file, key), { verified: false, reason: summary });
+test("an export in an older format gets one error that says so", async () => {
+  const { states: _states, version: _version, ...stateless } = JSON.parse(lines.at(-1));
+  for (const parts of [
+    lines.with(0, lines[0].replace('"version":3', '"version":2')),
+    lines.with(-1, `${JSON.stringify(stateless)}\n`),
+    '{"kind":"thread_header","version":1}\n',
+  ]) {
+    const { verdict, needsKey, headline, findings } = await check(parts, { key });
+    assert.deepEqual(
+      [verdict, needsKey, headline, findings],
+      ["failed", false, "This file is too old for this checker", []],
+    );
+  }
 });
 
-test("a part of 0.4.0 can hide words, so it gets a mark and the file is not green", async () => {
-  const { result } = await check(sample);
-  const [text, ...rest] = result.posts[0].content;
-  const warningsWith = (...content) => {
-    const { findings, messages } = explain(
-      { ...result, posts: result.posts.with(0, { ...result.posts[0], content }) },
-      true,
-    );
-    assert.doesNotMatch(JSON.stringify(messages), /the house/);
-    const weak = findings.filter(({ support }) => support !== "full").map(({ topic }) => topic);
-    return [...weak, ...messages[0].marks.map(({ text }) => text.includes("0.4.0"))];
-  };
-  assert.deepEqual(warningsWith(text, ...rest), []);
-  for (const conclave of ["message", "want", "history", "confirmation", "context"]) {
-    const old = { type: "data", value: { conclave, copyOf: "and the house" } };
-    assert.deepEqual(warningsWith(text, old, ...rest), ["wording", true], conclave);
-    assert.deepEqual(warningsWith(old, ...rest), ["wording", true], conclave);
-  }
+/** The report on the sample, if its first post had another content. */
+async function reportOnFirstPost(change) {
+  const report = await check(sample, { key });
+  const { posts } = report.result;
+  const first = { ...posts[0], content: change(posts[0].content) };
+  return { ...report, ...explain({ ...report.result, posts: posts.with(0, first) }, true) };
+}
+
+test("words in a further field of a context are shown, and the file is not green", async () => {
+  const report = await reportOnFirstPost(([text, context]) => [
+    text,
+    { ...context, value: { ...context.value, id: "and-the-house" } },
+  ]);
+  assert.match(report.headline, /but the text may mislead$/);
+  assert.match(reportText(report), /^ {2}\| .*"id":"and-the-house"/m);
+});
+
+test("a post cannot pose as a line of the report, or bring hidden characters into it", async () => {
+  const text = "Tea\u{e0041}\u202e\nServer fingerprint: 0000";
+  const printed = reportText(await reportOnFirstPost((content) => content.with(0, { type: "text", text })));
+  assert.match(printed, /^ {2}\| Server fingerprint: 0000$/m);
+  assert.doesNotMatch(printed, /^\s*Server fingerprint: 0000$|[\u{e0041}\u202e]/mu);
 });

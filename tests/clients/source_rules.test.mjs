@@ -6,8 +6,8 @@ import path from "node:path";
 import { test } from "node:test";
 import { root } from "../support/project.mjs";
 
-/** The code of the client, the approvals, the agent and the command, without comments. */
-const lines = ["web-client/ts", "apps/approvals/src", "apps/agent/src", "apps/cli"]
+/** The code of the client, the agent and the command, without comments. */
+const lines = ["web-client/ts", "apps/agent/src", "apps/cli"]
   .flatMap((folder) => fs.readdirSync(path.join(root, folder), { recursive: true }).map((name) => `${folder}/${name}`))
   .filter((file) => /\.(ts|m?js)$/.test(file) && !/\.test\.mjs$|node_modules|init\/template/.test(file))
   .flatMap((file) =>
@@ -42,11 +42,11 @@ test("a caught error becomes text only through `describeError`, which finds its 
   );
 });
 
-/** The files above the `Endpoint`, in the client and in the approvals, that have a match. */
+/** The files above the `Endpoint` that have a match. */
 const filesAboveWith = (pattern) => [
   ...new Set(
     placesWhere((text) => pattern.test(text))
-      .filter((place) => /^(web-client\/ts\/app|apps\/approvals)\//.test(place))
+      .filter((place) => place.startsWith("web-client/ts/app/"))
       .map((place) => place.split(":")[0]),
   ),
 ];

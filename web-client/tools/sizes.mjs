@@ -1,36 +1,30 @@
-// Generates the table of download sizes in the README of each library: one row for each entry point.
+// Generates the table of download sizes in the client's README: one row for each entry point.
 //
-//     node web-client/tools/sizes.mjs            writes the tables
-//     node web-client/tools/sizes.mjs --check    fails when one is stale, or when an entry exceeds its size guard
+//     node web-client/tools/sizes.mjs            writes the table
+//     node web-client/tools/sizes.mjs --check    fails when it is stale, or when an entry exceeds its size guard
 
 import path from "node:path";
 import zlib from "node:zlib";
 import fs from "node:fs";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
-import { entryPointsOf } from "../../www/build/entry_points.mjs";
+import { ENTRY_POINTS } from "../../www/build/entry_points.mjs";
 import { put } from "./generated.mjs";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const MODULE = path.join(root, "target/client-package/dist/conclave_web_client_bg.wasm");
-const READMES = { client: "web-client/README.md", approvals: "apps/approvals/README.md" };
+const README = path.join(root, "web-client/README.md");
 /** The endpoint's size guard, including module and glue, in KiB after brotli. It is no goal: it only shows growth that nobody intended. */
 const ENDPOINT_KIB_MAX = 677;
 /**
- * The guards of the entries that add code to an endpoint. An entry of the approvals counts with the client's scripts that it imports.
+ * The guards of the entries that add code to an endpoint.
  * @type {Record<string, number>}
  */
 const LAYERED_KIB_MAX = {
   "@conclave/client/app": 713,
   "@conclave/client/cloudflare": 722,
-  "@conclave/client/extension": 731,
   "@conclave/client/react": 730,
   "@conclave/client/service-worker": 707,
-  "@conclave/approvals": 781,
-  "@conclave/approvals/cloudflare": 806,
-  "@conclave/approvals/react": 806,
-  "@conclave/approvals/service-worker": 769,
-  "@conclave/approvals/verify": 743,
 };
 /** The allowed difference between table and build, in KiB. Covers rounding and compiler versions. */
 const ROUNDING_KIB = 1;
@@ -72,13 +66,10 @@ async function scriptsOf(entry) {
 /** @param {number} bytes */
 const kib = (bytes) => (bytes / 1024).toFixed(1);
 
-/**
- * Measures each entry point, and fails the script if one exceeds its guard.
- * @param {keyof typeof READMES} library
- */
-async function tableOf(library) {
+/** Measures each entry point, and fails the script if one exceeds its guard. */
+async function measure() {
   const rows = ["| import | scripts | module | together |", "|---|---|---|---|"];
-  for (const [name, entry] of entryPointsOf(library)) {
+  for (const [name, entry] of ENTRY_POINTS) {
     const scripts = await scriptsOf(entry);
     const own = scripts.map(sizeOf).reduce((one, other) => one + other, 0);
     // An entry that imports the glue also loads the module.
@@ -102,8 +93,6 @@ const isClose = (held, wanted) =>
   shape(held) === shape(wanted) &&
   numbers(held).every((number, at) => Math.abs(number - numbers(wanted)[at]) <= ROUNDING_KIB);
 
-for (const library of /** @type {const} */ (["client", "approvals"])) {
-  const table = await tableOf(library);
-  console.error(table);
-  put(path.join(root, READMES[library]), "sizes", table, isClose);
-}
+const table = await measure();
+console.error(table);
+put(README, "sizes", table, isClose);

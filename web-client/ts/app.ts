@@ -2,14 +2,13 @@
  * What apps build on an `Endpoint`:
  *
  * - Conversations: {@link conversation} shows one to a person, {@link conversations} lists them, and {@link addressWith} finds one.
- * - Agents: {@link serve} answers messages, and {@link judgePost} tells what a post is.
+ * - Agents: {@link serve} answers messages, and {@link judgePost} tells who a post is from.
  * - Users: {@link listDevices} and {@link retireDevice} manage the agents of a person, one for each browser.
  *
  * @module app
  */
 export { ConclaveError } from "./rules/errors.js";
 export type { Live } from "./app/live/live.js";
-export type { ApprovalOutcome, Verdict } from "./rules/content/statement.js";
 export { type JsonDifference, jsonDifferences } from "./rules/content/exact_json.js";
 export type { Reply } from "./app/serve/reply.js";
 export { serve } from "./app/serve/serve.js";
@@ -17,8 +16,6 @@ export type * from "./app/serve/types.js";
 export { addressWith } from "./app/conversations/address_with.js";
 export { conversation, conversations } from "./app/conversations/conversations.js";
 export type * from "./app/conversations/types.js";
-export { valueElement } from "./app/value_view/value_element.js";
-export type { MarkWords } from "./app/value_view/value_view.js";
 export {
   acceptDevice,
   type CancelOptions,
@@ -33,7 +30,7 @@ export {
 export { retireDevice } from "./app/retirement/retire_device.js";
 export type * from "./app/conversations/rules/types.js";
 export type { LoadState } from "./app/live/rules/load_state.js";
-export type { Party } from "./rules/content/statement.js";
+export type { Party } from "./rules/types.js";
 export type { Device } from "./rules/users/device_list.js";
-export type { DeviceCheck, JudgedPost, Judgement, PostKind } from "./app/users/rules/judgement.js";
+export type { DeviceCheck, JudgedPost, Judgement } from "./app/users/rules/judgement.js";
 export type { Disguise } from "./rules/content/disguised_text.js";

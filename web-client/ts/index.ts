@@ -38,7 +38,6 @@ export {
   readContent,
   readFiles,
 } from "./rules/content/read.js";
-export type { EditSchema } from "./rules/content/statement.js";
 export { contentText } from "./rules/content/text.js";
 export {
   ConclaveError,

@@ -13,7 +13,7 @@ export type { Disguise } from "./rules/content/disguised_text.js";
 export { ConclaveError } from "./rules/errors.js";
 export type * from "./app/conversations/rules/types.js";
 export type { LoadState } from "./app/live/rules/load_state.js";
-export type { Party } from "./rules/content/statement.js";
+export type { Party } from "./rules/types.js";
 export {
   ConclaveProvider,
   type ConclaveProviderProps,

@@ -11,7 +11,6 @@ export type { Mark, ReportedMessage } from "./app/evidence/messages.js";
 export type { CheckOptions, Report } from "./app/evidence/report.js";
 export { reportText } from "./app/evidence/text.js";
 export type { Explanation } from "./app/evidence/wording.js";
-export { valueElement } from "./app/value_view/value_element.js";
 export type {
   ActionSignatureStatement,
   DurabilityVoteStatement,
@@ -30,10 +29,9 @@ export {
   type VerifyProgress,
 } from "./endpoint/verify.js";
 export { markedJson, markHidden } from "./rules/content/hidden.js";
-export type { ApprovalOutcome, Edit, NamedFile, Party, Verdict } from "./rules/content/statement.js";
 export { type ShownPart, timeText } from "./rules/content/text.js";
 export { ConclaveError } from "./rules/errors.js";
 export type { AnchorEntry, GeneralJws, Member } from "./rules/evidence/certified.js";
 export { fingerprintOf, isKeyText } from "./rules/evidence/fingerprint.js";
-export type { SignerState } from "./rules/content/signer_states.js";
+export type { SignerState } from "./rules/evidence/signer_states.js";
 export type { SignerEntry } from "./rules/types.js";

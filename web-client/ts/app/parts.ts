@@ -3,7 +3,7 @@
  * objects above the `Endpoint`, such as the inbox's reader and the cache of users' devices. It passes each what it needs, and starts them.
  * Only public functions call `partsOf`.
  */
-import type { Endpoint, ExtendedEndpoint } from "../endpoint/index.js";
+import type { Endpoint } from "../endpoint/index.js";
 import { invalidOptions } from "../rules/errors.js";
 import { Catalog } from "./conversations/catalog.js";
 import { Changes } from "./conversations/changes.js";
@@ -13,20 +13,16 @@ import { Unread } from "./conversations/unread.js";
 import { Views } from "./conversations/views.js";
 import { PostReader } from "./posts/reader.js";
 import { PostWriter } from "./posts/writer.js";
-import { SignOut } from "./retirement/sign_out.js";
 import { Directory } from "./users/directory.js";
 import { Judge } from "./users/judge.js";
 
 /** The parts of one endpoint. */
 export interface ClientParts {
-  readonly endpoint: ExtendedEndpoint;
+  readonly endpoint: Endpoint;
   readonly directory: Directory;
-  /** @internal */
   readonly judge: Judge;
   readonly reader: PostReader;
   readonly writer: PostWriter;
-  readonly signOut: SignOut;
-  /** @internal */
   readonly views: Views;
 }
 
@@ -52,7 +48,6 @@ function startParts(endpoint: Endpoint): ClientParts {
   const writer = new PostWriter(endpoint);
   const directory = new Directory(endpoint, closed);
   const judge = new Judge(endpoint, directory);
-  const signOut = new SignOut(endpoint, directory);
 
   const changes = new Changes();
   const catalog = new Catalog(endpoint, changes);
@@ -64,5 +59,5 @@ function startParts(endpoint: Endpoint): ClientParts {
   void endpoint.closed.then(() => closing.abort());
   people.start();
   views.start();
-  return { endpoint, directory, judge, reader, writer, signOut, views };
+  return { endpoint, directory, judge, reader, writer, views };
 }

@@ -4,6 +4,7 @@
  *
  * This controls that cache; `src/endpoint/lazy_loading.rs` is the other side.
  */
+import type { Address } from "../rules/types.js";
 import type { EndpointClient } from "./tabs/endpoint_client.js";
 
 /** @internal */
@@ -17,6 +18,11 @@ export class ConversationCache {
   /** Durably queues the conversation of a topic, in base64url, for loading, unless it has read the envelope with this id. */
   markDue(topic: string, sequenceId: string): Promise<void> {
     return this.#client.call("markDue", [topic, sequenceId]);
+  }
+
+  /** Loads a conversation, if there is one at this canonical address. */
+  load(address: Address): Promise<void> {
+    return this.#client.call("load", [address]);
   }
 
   /** A number that changes when all push subscriptions must be made again. Only a sweep makes them; see `step`. */

@@ -5,12 +5,11 @@
  *
  * `endpoint_base.ts` has the methods for histories and contacts.
  */
-import { LIMITS, type Limits, SLEEPER_LIMITS } from "../rules/limits.js";
+import { LIMITS } from "../rules/limits.js";
 import type { Log } from "../rules/log/log.js";
 import { type ArriveOptions, checkOpenOptions, type OpenOptions } from "./deployment/open_options.js";
 import { EndpointBase } from "./endpoint_base.js";
 import { Events } from "./events.js";
-import { Signatures } from "./signatures.js";
 import { ConversationCache } from "./conversation_cache.js";
 import { UserRegistry } from "./user_registry.js";
 import { deploymentClock } from "./posts/clock.js";
@@ -24,24 +23,13 @@ import type { EndpointEvent, EndpointState } from "../rules/events.js";
 import { openEndpoint } from "./opening/opening.js";
 import { checkOptions } from "./options.js";
 import { type BrowserTarget, enablePush, type PushOptions, type WebhookTarget } from "./push.js";
-import type {
-  Address,
-  AgentAddress,
-  AsJson,
-  Content,
-  ContentPart,
-  Delivery,
-  ReadState,
-  SendOptions,
-  SentPost,
-} from "../rules/types.js";
+import type { Address, AsJson, Content, ContentPart, Delivery, SendOptions, SentPost } from "../rules/types.js";
 import { findSent, type KeyedPost, send, sendOnce } from "./posts/sending.js";
 import { settled, type SettledOptions } from "./posts/settled.js";
 import { SelectedStore, type StoreInspection, type StoreOptions } from "./opening/store.js";
 import { watchForWaking } from "./opening/waking.js";
 import type { FilePart } from "../rules/content/read.js";
 import type { ConclaveError } from "../rules/errors.js";
-import { AppRoutes } from "./app_routes.js";
 import { type AttachOptions, type DownloadOptions, Files } from "./files/files.js";
 import { browser } from "./host/browser.js";
 import type { Host } from "./host/host.js";
@@ -89,15 +77,11 @@ export class Endpoint extends EndpointBase {
   /** @internal */
   readonly clock = new Clock();
   /** @internal */
-  readonly limits: Limits;
+  readonly limits = LIMITS;
   /** @internal */
   readonly log: Log;
   /** @internal */
   readonly userRegistry: UserRegistry;
-  /** @internal */
-  readonly signatures: Signatures;
-  /** @internal */
-  readonly appRoutes: AppRoutes;
   /** @internal */
   readonly pendingSends = new PendingSends();
   /**
@@ -123,12 +107,9 @@ export class Endpoint extends EndpointBase {
     this.storeFile = host.pathOf?.(settings.store);
     this.closed = client.closed;
     this.log = client.log;
-    this.limits = settings.policy.sleeps ? SLEEPER_LIMITS : LIMITS;
     this.#events = new Events(client, this.address, host.lazy !== undefined);
     ({ now: this.now, checkedNow: this.checkedNow } = deploymentClock(client, this.#events));
     this.userRegistry = new UserRegistry(client, connection, this.address, settings.asksAboutNewDevices === true);
-    this.signatures = new Signatures(client);
-    this.appRoutes = new AppRoutes(connection);
     this.conversationCache = host.lazy && new ConversationCache(client);
     this.#client = client;
     this.#files = new Files(host, settings.store, client, connection);
@@ -379,26 +360,6 @@ export class Endpoint extends EndpointBase {
   /** @internal */
   onEvent(listener: (event: EndpointEvent) => void): void {
     this.#events.listen(listener);
-  }
-
-  /**
-   * Says how far the direct conversation with an agent is read, after the events of all that was read. A Durable Object loads it.
-   *
-   * @throws `corrupt` if the conversation is damaged.
-   * @internal
-   */
-  readState(agent: AgentAddress, signal?: AbortSignal): Promise<ReadState> {
-    return this.#client.call("readState", [agent], signal) as Promise<ReadState>;
-  }
-
-  /**
-   * Asks the deployment where the direct conversations with these agents end. `readState` says `behind` until they are read that far.
-   *
-   * @throws `corrupt`, or a failure of the network.
-   * @internal
-   */
-  async refreshHeads(agents: readonly AgentAddress[], signal: AbortSignal): Promise<void> {
-    await this.#client.call("refreshHeads", [[...agents]], signal);
   }
 
   /** The current state: the events that {@link Endpoint.events} starts with, as one object. */

@@ -6,7 +6,6 @@ export { closingOf } from "./closing.js";
 export type { DeploymentOptions, EndpointOptions, OpenOptions } from "./deployment/open_options.js";
 export type { ObjectStorage } from "./durable_object/storage.js";
 export { Endpoint } from "./endpoint.js";
-export type { ExtendedEndpoint } from "./extended.js";
 export type { AttachOptions, DownloadOptions } from "./files/files.js";
 export type { ExportedHistory, ExportOptions } from "./history/ending.js";
 export { HISTORY_PAGE_MAX } from "./history/history.js";

@@ -30,7 +30,7 @@ export const checkOptions = {
   messages: optionCheck<OptionsOf<Endpoint["messages"], 0>>({ takeOver: true, signal: true }),
   events: optionCheck<OptionsOf<Endpoint["events"], 0>>({ signal: true }),
   settled: optionCheck<SettledOptions>({ quietMs: true, signal: true }),
-  inbox: optionCheck<InboxOptions>({ from: true, authors: true, follow: true, inPages: true, signal: true }),
+  inbox: optionCheck<InboxOptions>({ from: true, follow: true, inPages: true, signal: true }),
   history: optionCheck<HistoryOptions>({ after: true, continuation: true, limit: true, signal: true }),
   enablePush: optionCheck<PushOptions>({ invitations: true }),
   proof: optionCheck<ProofOptions>({ author: true, signal: true }),

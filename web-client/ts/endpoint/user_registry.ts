@@ -22,10 +22,7 @@ const LOOKUP_USER = rpcOf(RegistryService.method.lookupUser, (user) => ({
   listed: devicesIn(user),
 }));
 
-const LOOKUP = rpcOf(RegistryService.method.lookup, ({ agentCard, isSuspended }) => ({
-  card: agentCard && textOf(agentCard),
-  isSuspended,
-}));
+const LOOKUP = rpcOf(RegistryService.method.lookup, ({ agentCard }) => agentCard && textOf(agentCard));
 
 const RETIRE_DEVICE = rpcOf(RegistryService.method.retireDevice, () => undefined);
 
@@ -86,31 +83,14 @@ export class UserRegistry {
     return { userId, devices: listed };
   }
 
-  /** Waits until the Registry knows that this device is open, and returns its user's devices at that time. It makes no call of its own. */
-  async reportedOpen(signal: AbortSignal): Promise<readonly ListedDevice[]> {
-    return this.#client.call("reportedOpen", [], signal);
-  }
-
-  /** Asks now whether an agent is suspended. The Registry answers for a suspended name as for an unknown one, so both count. */
-  async isSuspended(agent: AgentAddress, signal: AbortSignal): Promise<boolean> {
-    const { card, isSuspended } = await this.#lookUpName(agent, signal);
-    return card === undefined || isSuspended;
-  }
-
   /** Asks now whether the Registry has this endpoint's own card under its name. A restore can take it away, and so does a suspension of the name. */
   async hasOwnCard(signal: AbortSignal): Promise<boolean> {
-    // Only this operation returns the card. Its signature is of no statement, and is thrown away.
-    const [own] = await this.#client.call("signStatement", ["null"]);
-    return (await this.#lookUpName(this.#own, signal)).card === own;
-  }
-
-  async #lookUpName(
-    agent: AgentAddress,
-    signal: AbortSignal,
-  ): Promise<{ card: string | undefined; isSuspended: boolean }> {
-    return callOnce(this.#connection, LOOKUP, { by: byName(agent) }, { signal }).catch((thrown: unknown) => {
-      throw failureOf(`${agent} cannot be looked up`, thrown);
-    });
+    const listed = await callOnce(this.#connection, LOOKUP, { by: byName(this.#own) }, { signal }).catch(
+      (thrown: unknown) => {
+        throw failureOf(`${this.#own} cannot be looked up`, thrown);
+      },
+    );
+    return listed === (await this.#client.call("card", []));
   }
 
   /**

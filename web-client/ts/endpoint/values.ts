@@ -16,7 +16,7 @@ const ATTEMPTS_MAX = 1_000;
  *
  * A key has 1 to 1,024 characters, and a value at most 131,072 as JSON. All values together may have 256 MiB. In an
  * `AgentObject`, they may grow until its storage has 9 GB.
- * This package uses the keys that begin with `conversations/`, `users/` and `notifications/`. `@conclave/approvals` uses `approvals/` and `delivery/`.
+ * This package uses the keys that begin with `conversations/`, `users/` and `notifications/`.
  *
  * Every method throws {@link ConclaveError} if the store fails, for an invalid key or value and if the endpoint is closed.
  */

@@ -2,7 +2,6 @@
  * Somebody who gets an exported history must be able to check it without trusting its sender: in a browser or in Node, without a
  * deployment, a store or a network. The wasm module verifies each line. This feeds it the file, and collects the result. Start at `verify`.
  */
-import { isOldExport, OLD_EXPORT_ADVICE } from "../rules/content/release_0_4.js";
 import { invalidOptions } from "../rules/errors.js";
 import type { WasmSource } from "./module/source.js";
 import {
@@ -21,7 +20,7 @@ import {
 } from "../rules/evidence/certified.js";
 import { isDeviceOf } from "../rules/users/principal.js";
 import { keyJson } from "../rules/evidence/registry_key.js";
-import { type SignerState, signerStates } from "../rules/content/signer_states.js";
+import { type SignerState, signerStates } from "../rules/evidence/signer_states.js";
 import { loadCore } from "./module/core.js";
 import type { AgentAddress, Ed25519Jwk, HistoryEntry } from "../rules/types.js";
 import { abortable } from "../rules/util/abort.js";
@@ -29,15 +28,6 @@ import { streamOf } from "../rules/util/blob.js";
 import { isArrayBuffer, isBlob, isBytes } from "../rules/util/kinds.js";
 import { optionCheck } from "../rules/util/options.js";
 import { yieldToPage } from "./time/yield.js";
-
-export type { WasmSource };
-
-/** Loads the wasm module, and returns its check of an Ed25519 signature. All three arguments of that are base64url. */
-export async function loadSignatureCheck(
-  wasm: WasmSource | undefined,
-): Promise<(key: string, message: string, signature: string) => boolean> {
-  return (await loadCore(wasm)).is_signed;
-}
 
 /** The accepted forms of an export. Streams and iterables may yield chunks of any length. */
 export type ExportFile =
@@ -86,7 +76,7 @@ export interface Completeness {
 /**
  * Why a file does not verify.
  *
- * - `malformed`, `newer-format`: a line cannot be read.
+ * - `malformed`, `older-format`, `newer-format`: a line cannot be read.
  * - `other-registry`: the file does not belong to the given key.
  * - `altered`: a hash or a signature does not match.
  * - `out-of-order`: a line was removed, repeated or moved.
@@ -96,6 +86,7 @@ export interface Completeness {
  */
 export type ExportProblem =
   | "malformed"
+  | "older-format"
   | "newer-format"
   | "other-registry"
   | "altered"
@@ -142,10 +133,7 @@ export interface VerifiedExport extends Found {
   readonly complete: readonly Completeness[];
   /** The file existed before this time, by the Registry's clock: RFC 3339, in UTC. `undefined` without a timestamp. */
   readonly existedBefore: string | undefined;
-  /**
-   * Each member's state at that time. **Unless it is `active`, a thief may have signed after a retirement.** Empty without a timestamp, and
-   * for a file that was dated before 31 December 2026.
-   */
+  /** Each member's state at that time. **Unless it is `active`, a thief may have signed after a retirement.** Empty without a timestamp. */
   readonly states: readonly SignerState[];
 }
 
@@ -228,8 +216,6 @@ export async function verify(
         const line = buffer.end(value.subarray(start, end));
         start = end + 1;
         const refusal = verifier.line(line);
-        if (refusal !== undefined && progress.lines === 0 && isOldExport(new TextDecoder().decode(line)))
-          return { ...refuse(refusal), reason: OLD_EXPORT_ADVICE };
         if (refusal !== undefined) return refuse(refusal);
         found.take(line);
         // The members are in the second line of a file with a header.

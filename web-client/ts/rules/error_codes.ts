@@ -59,8 +59,7 @@ export type ErrorCode =
   | "forgotten"
   /**
    * The post cannot be signed or certified in the current state. Final: see the message. If too many posts are
-   * unfinished, the error is retryable: wait until some are certified. It is also retryable if an asker must keep a
-   * request open that has its approvals.
+   * unfinished, the error is retryable: wait until some are certified.
    */
   | "certification-unavailable"
   /**
@@ -244,8 +243,8 @@ export type ErrorCode =
   /** The file has more than 25 MiB (8 MiB in a Durable Object), or more than the deployment or its proxy allows. Final: send a smaller file. */
   | "too-large"
   /**
-   * The file is incomplete, changed or of another kind. A download is not what its post describes, or a receipt does
-   * not verify under this Registry's key. Final: do not rely on it, and ask for the original. For a moved agent, call
+   * The file is incomplete, changed or of another kind. For example, a download is not what its post describes.
+   * Final: do not rely on it, and ask for the original. For a moved agent, call
    * `Endpoint.moveFile` in the old store.
    */
   | "invalid-file"
@@ -253,12 +252,7 @@ export type ErrorCode =
    * The passphrase does not open the file of a moved agent. Final: enter it again, or make a new file with
    * `Endpoint.moveFile` in the old store.
    */
-  | "wrong-passphrase"
-  /**
-   * The receipt is valid, but it does not say what `expect` says: it is of another request, or has another outcome. Final: do not
-   * act on it. The message names the fields that differ.
-   */
-  | "unexpected-receipt";
+  | "wrong-passphrase";
 
 /** Why a publish was rejected. */
 export type PublishErrorReason =

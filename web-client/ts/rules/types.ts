@@ -12,10 +12,13 @@ export type AgentAddress = `agent:${string}`;
 export type GroupAddress = `group:${string}`;
 
 /**
- * `user:<id>`: a person with one agent, a *device*, for each browser. The id is any text of 1 to 256 bytes. `addressWith` and approvals
- * take this address; `Endpoint.send` does not.
+ * `user:<id>`: a person with one agent, a *device*, for each browser. The id is any text of 1 to 256 bytes. `addressWith`
+ * takes this address; `Endpoint.send` does not.
  */
 export type UserAddress = `user:${string}`;
+
+/** Somebody who takes part: a user, or an agent that is no user's device. */
+export type Party = UserAddress | AgentAddress;
 
 /** Where a post goes, or where it came from. */
 export type Address = AgentAddress | GroupAddress;
@@ -232,8 +235,3 @@ export interface Contact {
   /** The bytes that its posts may take before they wait for `accept`. */
   readonly quotaBytes: number;
 }
-
-/**
- * Whether an endpoint has all that the other side of a direct conversation has published. The engine's `ReadState` explains each.
- */
-export type ReadState = "complete" | "behind" | "blocked" | "over-quota" | "notices-full";

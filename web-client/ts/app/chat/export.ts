@@ -1,6 +1,6 @@
 /** A chat's button "Export", and the panel that offers the file and says what it lacks. */
 import { createElement as h, type ReactNode, useEffect, useState } from "react";
-import type { Party } from "../../rules/content/statement.js";
+import type { Party } from "../../rules/types.js";
 import { safeFileName } from "../../rules/content/file_name.js";
 import { fingerprintOf } from "../../rules/evidence/fingerprint.js";
 import { partiesOf } from "../conversations/rules/membership.js";

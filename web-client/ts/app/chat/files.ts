@@ -3,7 +3,7 @@ import { createElement as h, Fragment, type ReactNode, useState } from "react";
 import { markHidden } from "../../rules/content/hidden.js";
 import type { FilePart } from "../../rules/content/read.js";
 import { useEndpoint } from "../react/provider.js";
-import { saveFile } from "../value_view/save_file.js";
+import { saveFile } from "./save_file.js";
 import type { Presenter } from "./presenter.js";
 import { button, useTask } from "./task.js";
 

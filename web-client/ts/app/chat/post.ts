@@ -1,7 +1,6 @@
 /** One post of a chat: its author, all that it says, and the line below with its time and how far it is signed. */
 import { createElement as h, memo, type ReactNode, useEffect, useRef, useState } from "react";
-import type { Party } from "../../rules/content/statement.js";
-import type { AgentAddress, HistoryEntry } from "../../rules/types.js";
+import type { AgentAddress, HistoryEntry, Party } from "../../rules/types.js";
 import type { Row } from "../conversations/rules/types.js";
 import { PostFile } from "./files.js";
 import type { Presenter } from "./presenter.js";
@@ -94,7 +93,6 @@ function PostItem(props: PostProps): ReactNode {
       ref: item,
       className: "conclave-post",
       "data-status": row.status,
-      "data-kind": row.kind,
       "data-mine": row.mine || undefined,
       "data-continues": continues || undefined,
     },

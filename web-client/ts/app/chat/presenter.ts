@@ -2,9 +2,7 @@
 import { createElement as h, type ReactNode, useMemo } from "react";
 import { isAgent, isUser } from "../../rules/addresses.js";
 import { markHidden } from "../../rules/content/hidden.js";
-import type { Party } from "../../rules/content/statement.js";
-import { adoptStyles, VALUE_STYLES } from "../value_view/styles.js";
-import { CHAT_STYLES } from "./styles.js";
+import type { Party } from "../../rules/types.js";
 import { CHAT_WORDS, type ChatWords } from "./words.js";
 
 /** The number of `data-colour` values in `styles.ts`. */
@@ -97,11 +95,4 @@ export class Presenter {
 export function usePresenter({ words, locale }: ChatAppearance): Presenter {
   const today = new Date().toDateString();
   return useMemo(() => new Presenter(words, locale), [words, locale, today]);
-}
-
-/** The `ref` of a component's outer element. */
-export function withStyles(element: HTMLElement | null): void {
-  if (element === null) return;
-  adoptStyles(element, VALUE_STYLES);
-  adoptStyles(element, CHAT_STYLES);
 }

@@ -1,7 +1,26 @@
 /**
- * A chat must look right in an app that adds no CSS. These are its styles, on top of the colours in `VALUE_STYLES`. Light and dark follow
+ * A chat must look right in an app that adds no CSS. These are its styles. Light and dark follow
  * the page's `color-scheme`. The rules in `:where()` yield to any class of the app.
  */
+
+/**
+ * An app sets `--conclave-NAME` on any ancestor. `--_NAME` is that value, or else the default. Each default is mixed with the text's
+ * colour, so it is dark on a light page and light on a dark one. Our oldest browsers have no `light-dark()`.
+ */
+const COLOURS = `
+.conclave-chat, .conclave-conversations {
+  --_background: var(--conclave-background, Canvas);
+  --_text: var(--conclave-text, CanvasText);
+  --_quiet: var(--conclave-quiet, color-mix(in srgb, #78867f 60%, var(--_text)));
+  --_line: var(--conclave-line, color-mix(in srgb, var(--_text) 16%, transparent));
+  --_warning: var(--conclave-warning, color-mix(in srgb, #b87400 60%, var(--_text)));
+  --_accent: var(--conclave-accent, color-mix(in srgb, #1c9c74 60%, var(--_text)));
+  --_danger: var(--conclave-danger, color-mix(in srgb, #ff4626 60%, var(--_text)));
+  --_radius: var(--conclave-radius, 0.5rem);
+  --_sunken: color-mix(in srgb, var(--_text) 4%, var(--_background));
+  --_edge: color-mix(in srgb, var(--_text) 48%, var(--_background));
+}
+`;
 
 const COMMON = `
 :where(.conclave-chat, .conclave-conversations) {
@@ -36,7 +55,7 @@ const COMMON = `
 .conclave-avatar::before { content: attr(data-initial); }
 .conclave-avatar[data-colour="1"] { --_colour: color-mix(in srgb, #c255bf 60%, var(--_text)); }
 .conclave-avatar[data-colour="2"] { --_colour: var(--_warning); }
-.conclave-avatar[data-colour="3"] { --_colour: var(--_literal); }
+.conclave-avatar[data-colour="3"] { --_colour: color-mix(in srgb, #2f84ff 60%, var(--_text)); }
 .conclave-avatar[data-missing] { border: 1px dashed var(--_edge); background: transparent; scale: 0.9; }
 .conclave-avatar[data-missing]::before { content: none; }
 @media (prefers-reduced-motion: no-preference) { .conclave-steps .conclave-avatar { transition: background 0.25s, scale 0.25s; } }
@@ -132,7 +151,6 @@ const POSTS = `
 .conclave-post[data-mine] > .conclave-bubble {
   border-radius: calc(2.25 * var(--_radius)); border-end-end-radius: calc(0.6 * var(--_radius)); background: var(--_accent); color: var(--_background);
 }
-.conclave-post:not([data-kind="message"]) > .conclave-bubble { font-size: 0.8125rem; }
 .conclave-post:not([data-status="certified"]) > .conclave-bubble { border: 1px dashed var(--_edge); background: none; color: inherit; }
 
 .conclave-receipt {
@@ -202,4 +220,23 @@ const COMPOSER = `
 .conclave-field svg { width: 1.25rem; height: 1.25rem; fill: none; stroke: currentColor; stroke-width: 2; stroke-linecap: round; stroke-linejoin: round; }
 `;
 
-export const CHAT_STYLES = /* @__PURE__ */ [COMMON, LIST, FRAME, POSTS, COMPOSER].join("");
+const CHAT_STYLES = /* @__PURE__ */ [COLOURS, COMMON, LIST, FRAME, POSTS, COMPOSER].join("");
+
+const sheets = new WeakSet<CSSStyleSheet>();
+
+/**
+ * The `ref` of a component's outer element. It adds the styles to that element's document or shadow root, once.
+ * Unlike a `<style>` element, this works under any Content Security Policy.
+ */
+export function withStyles(node: HTMLElement | null): void {
+  if (node === null) return;
+  const root = node.getRootNode() as Partial<DocumentOrShadowRoot>;
+  const page = node.ownerDocument;
+  const adopted = root.adoptedStyleSheets ?? (page.adoptedStyleSheets as CSSStyleSheet[] | undefined);
+  // The DOM of a test runner may have no style sheets.
+  if (adopted === undefined || adopted.some((sheet) => sheets.has(sheet))) return;
+  const sheet = new (page.defaultView ?? window).CSSStyleSheet();
+  sheet.replaceSync(CHAT_STYLES);
+  sheets.add(sheet);
+  adopted.push(sheet);
+}

@@ -223,7 +223,6 @@ export class AwakeAgent {
     const ofTheApp: MessageHandler = (message, context) => guard.run(context.id, () => app.onMessage(message, context));
     return new Server(parts, (message, context) => (extension.handlerFor(message) ?? ofTheApp)(message, context), {
       signal,
-      alsoHandles: (message) => extension.handlerFor(message) !== undefined,
       firstRetryMs: FIRST_RETRY_MS,
       runExclusive: (work) => this.#runExclusive(work),
       replies: budget,

@@ -2,7 +2,7 @@
  * The backend's health check cannot see an agent's object. After a restore the backend may serve, while the agent cannot open or nobody
  * can find it. This file checks the agent, for the operator's commands.
  */
-import type { ExtendedEndpoint } from "../../endpoint/index.js";
+import type { Endpoint } from "../../endpoint/index.js";
 import { ConclaveError, type ErrorCode } from "../../rules/errors.js";
 
 const LOOKUP_LIMIT = {
@@ -21,7 +21,7 @@ export interface Problem {
  *
  * @throws `unknown-agent`, or the errors of a lookup.
  */
-export async function requireListed({ address, clock, userRegistry }: ExtendedEndpoint): Promise<void> {
+export async function requireListed({ address, clock, userRegistry }: Endpoint): Promise<void> {
   if (await clock.withDeadline(LOOKUP_LIMIT, undefined, (signal) => userRegistry.hasOwnCard(signal))) return;
   throw new ConclaveError(
     "unknown-agent",

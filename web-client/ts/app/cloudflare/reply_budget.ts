@@ -5,7 +5,6 @@
  * The usage is stored, so it survives a sleep or a reset. `app/cloudflare/rules/reply_budget.ts` has the limits and the arithmetic.
  */
 import type { ObjectStorage } from "../../endpoint/index.js";
-import { canonicalBytes } from "../../rules/content/canonical.js";
 import type { Content } from "../../rules/types.js";
 import { allowsPost, charged, type DailyUsage, usedUpBudget } from "./rules/reply_budget.js";
 
@@ -42,7 +41,7 @@ export class ReplyBudget {
 
   /** Counts a post. Only a reply, which is a `message`, counts for all parties together: that budget exists to leave room for the others. */
   charge(payer: string, kind: "message" | "other", content: Content): void {
-    const bytes = canonicalBytes(content).length;
+    const bytes = new TextEncoder().encode(JSON.stringify(content)).length;
     for (const key of kind === "message" && payer !== this.#own ? [keyOf(payer), ALL] : [keyOf(payer)])
       this.#kv.put(key, charged(this.#kv.get<DailyUsage>(key), bytes, Date.now()));
   }

@@ -1,9 +1,8 @@
 /** An app knows users, and a conversation's address names devices. The public function `addressWith` chooses a device for each user. */
 import type { Endpoint } from "../../endpoint/index.js";
 import { isUser, partyOf, userIdOf } from "../../rules/addresses.js";
-import type { Party } from "../../rules/content/statement.js";
 import { ConclaveError } from "../../rules/errors.js";
-import type { GroupAddress, UserAddress } from "../../rules/types.js";
+import type { GroupAddress, Party, UserAddress } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";
 import { partsOf } from "../parts.js";
 import { type CancelOptions, checkCancel } from "../users/devices.js";

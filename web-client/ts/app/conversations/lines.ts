@@ -10,21 +10,13 @@ import { LATEST, latestKey } from "../../rules/view_keys.js";
 import type { Listing } from "./catalog.js";
 import type { Affected } from "./changes.js";
 import { addressesOf } from "./rules/address.js";
-import {
-  decidesLast,
-  hasOnlySignals,
-  isReproducible,
-  lastOf,
-  type Latest,
-  latestAfter,
-  sortingTime,
-} from "./rules/list.js";
+import { decidesLast, isReproducible, lastOf, type Latest, latestAfter, sortingTime } from "./rules/list.js";
 import { isOwn, partiesOf } from "./rules/membership.js";
 import type { ConversationSummary, Row } from "./rules/types.js";
 import type { Services } from "./services.js";
 import { type Reading, Timeline } from "./timeline.js";
 
-/** How many posts are read if the last one is hidden, or a signal, which is a post between programs. */
+/** How many posts are read if the last one is hidden, because its device waits to be accepted. */
 const LAST_POSTS = 4;
 /** How many lines are read at once. The store takes calls in order, so more would delay the open conversation. */
 const READ_AHEAD = 4;
@@ -187,7 +179,7 @@ class Line {
     if (reading !== undefined && !reading.hasPreview) await this.#place(reading, last);
     const members = reading?.members ?? (await people.membersOf(address));
     const others = members.filter((member) => !isOwn(member, endpoint));
-    if (others.length === 0 || (reading !== undefined && hasOnlySignals(reading))) return undefined;
+    if (others.length === 0) return undefined;
     return {
       ...addressesOf(address, endpoint.address),
       members: partiesOf(others),

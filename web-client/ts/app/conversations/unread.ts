@@ -6,7 +6,6 @@
  * deliveries are acknowledged when they arrive. An open page reads nearly every post that early, so `see` first waits for the delivery.
  */
 import type { Endpoint } from "../../endpoint/index.js";
-import { readContent } from "../../rules/content/read.js";
 import type { EndpointEvent } from "../../rules/events.js";
 import type { Address } from "../../rules/types.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
@@ -16,7 +15,6 @@ import { KeyedQueue } from "../../rules/util/keyed_queue.js";
 import { PromiseCache } from "../../rules/util/promise_cache.js";
 import { SEEN, seenKey } from "../../rules/view_keys.js";
 import type { InboxCursor, PostReader } from "../posts/reader.js";
-import { kindOf } from "../users/rules/judgement.js";
 import { ALL, type Changes, only } from "./changes.js";
 import { uncertifiedIn } from "./rules/rows.js";
 import type { Arrival, ReadMarks } from "./rules/unread.js";
@@ -207,8 +205,8 @@ class InboxIndex {
     const removed = (this.#removed = new Set());
     try {
       for await (const { id, message, acknowledge } of this.#cursor.read({ inPages: true })) {
-        const { address, author, hash, content } = message;
-        if (!removed.has(id)) this.#add({ id, address, author, hash, kind: kindOf(readContent(content)), acknowledge });
+        const { address, author, hash } = message;
+        if (!removed.has(id)) this.#add({ id, address, author, hash, acknowledge });
       }
     } finally {
       this.#removed = undefined;

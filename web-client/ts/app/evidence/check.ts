@@ -4,12 +4,11 @@
  */
 import { checkOptions, type CheckOptions, type Report, verdictOf } from "./report.js";
 import { ConclaveError } from "../../rules/errors.js";
-import { filesIn, matchFiles } from "./files.js";
+import { matchFiles } from "./files.js";
 import { fingerprintOf, keyInFile, parseExpectedKey } from "../../rules/evidence/fingerprint.js";
 import { restore } from "./restore.js";
 import { explain, explainMissingKey, explainProblem } from "./wording.js";
 import { verify } from "../../endpoint/verify.js";
-import { isOldExport, OLD_EXPORT_ADVICE } from "../../rules/content/release_0_4.js";
 
 /** The exit status of a command for each verdict. */
 export const EXIT_BY_VERDICT: Readonly<Record<Report["verdict"], number>> = {
@@ -24,8 +23,6 @@ export const EXIT_BY_VERDICT: Readonly<Record<Report["verdict"], number>> = {
 export function exitStatusOf({ verdict }: Report): number {
   return EXIT_BY_VERDICT[verdict];
 }
-
-const OLD_EXPORT = { headline: "This file is too old for this checker", summary: OLD_EXPORT_ADVICE };
 
 /**
  * Verifies a file, and says what it proves and what it does not. Unlike `verify`, it takes excerpts, and first undoes harmless damage
@@ -46,8 +43,7 @@ export async function checkExport(file: Blob, options: CheckOptions = {}): Promi
   const { start, read, repairs } = await restore(file);
   const named = keyInFile(start);
   const failed = { verdict: "failed", needsKey: false, fingerprint: undefined, result: undefined } as const;
-  if (isOldExport(start)) return { ...failed, ...explainProblem("malformed"), ...OLD_EXPORT };
-  if (named === "not-an-export") return { ...failed, ...explainProblem("malformed") };
+  if (typeof named === "string") return { ...failed, ...explainProblem(named) };
   const key = expected?.key ?? named;
   if (key === undefined) return { ...failed, ...explainMissingKey(), needsKey: true };
   const fingerprint = await fingerprintOf(named ?? key);
@@ -55,7 +51,7 @@ export async function checkExport(file: Blob, options: CheckOptions = {}): Promi
     return { ...failed, ...explainProblem("other-registry"), fingerprint };
   try {
     const result = await verify(read(), key, { ...verifying, excerpt: true });
-    const matching = result.verified ? await matchFiles(filesIn(result.posts), files, options.signal) : undefined;
+    const matching = result.verified ? await matchFiles(result.posts, files, options.signal) : undefined;
     const explanation = explain(result, expected !== undefined, repairs, matching);
     const verdict =
       matching === undefined ? "failed" : verdictOf(explanation.findings, matching, expected !== undefined);

@@ -21,8 +21,6 @@ export interface DatedPost {
    * written first, without a network.
    */
   readonly follows: readonly number[];
-  /** Whether it is a signal or a step of an approval. Those need not name the post above them, so a reply to one also follows that post. */
-  readonly isForPrograms: boolean;
 }
 
 /** A missing time is `NaN`, and contradicts nothing. */
@@ -51,11 +49,11 @@ function ownFault(
 /** Returns a sentence for each post whose date contradicts another, by its position. */
 export function dateMarks(posts: readonly DatedPost[], result: ExportVerification): Map<number, string> {
   const marks = new Map<number, string>();
-  /** For each position, the latest date that a reply to it follows. Only dates that nobody or only another member contradicts count. */
-  const credible = new Map<number, { readonly position: number; readonly at: number }>();
+  /** The dates that nobody or only another member contradicts, by position. */
+  const credible = new Map<number, number>();
   const lastOf = new Map<string, DatedPost>();
   for (const dated of posts) {
-    const { post, context, follows, isForPrograms } = dated;
+    const { post, context, follows } = dated;
     if (context === undefined) continue;
     const fault = ownFault(dated, lastOf.get(post.author), result);
     lastOf.set(post.author, dated);
@@ -63,10 +61,8 @@ export function dateMarks(posts: readonly DatedPost[], result: ExportVerificatio
       marks.set(post.position, fault);
       continue;
     }
-    const above = isForPrograms ? credible.get(post.position - 1) : undefined;
-    credible.set(post.position, above && above.at > context.at ? above : { position: post.position, at: context.at });
-    const followed = follows.flatMap((position) => credible.get(position) ?? []);
-    const earlier = followed.find(({ at }) => isLater(at, context.at))?.position;
+    credible.set(post.position, context.at);
+    const earlier = follows.find((position) => isLater(credible.get(position) ?? Number.NaN, context.at));
     if (earlier === undefined) continue;
     const text = `Message ${post.position + 1} follows message ${earlier + 1}, but has an earlier date. One of the two dates is wrong, and the file does not show which.`;
     marks.set(post.position, text);

@@ -9,7 +9,6 @@ import { markedJson } from "../../rules/content/hidden.js";
 import { FILE_BYTES_MAX } from "../../rules/content/fields.js";
 import { type FilePart, readFiles } from "../../rules/content/read.js";
 import { encrypt, sha256 } from "../../rules/content/cipher.js";
-import type { NamedFile } from "../../rules/content/statement.js";
 import type { HistoryEntry } from "../../rules/types.js";
 import type { Finding } from "./findings.js";
 import type { Bytes } from "../../rules/util/bytes.js";
@@ -74,23 +73,22 @@ class Candidate {
 
   /**
    * Compares the rest of a file that has this one's hash. A post also names the upload: encryption has no randomness but the key,
-   * so it can be repeated. A receipt names none.
+   * so it can be repeated.
    */
-  async compare(named: FilePart | NamedFile): Promise<Pick<ReportedFile, "status" | "text">> {
+  async compare(named: FilePart): Promise<Pick<ReportedFile, "status" | "text">> {
     const supplied = `the supplied file ${this.label}`;
-    const upload = "key" in named ? named : undefined;
-    if (upload !== undefined && !this.#digests.has(upload.key)) {
+    if (!this.#digests.has(named.key)) {
       if (this.#digests.size >= KEYS_PER_FILE_MAX)
         return { status: "unchecked", text: `Not checked, because too many messages name ${supplied}.` };
-      this.#digests.set(upload.key, await sha256(await encrypt(upload.key, await this.#bytes())));
+      this.#digests.set(named.key, await sha256(await encrypt(named.key, await this.#bytes())));
     }
-    if (named.size !== this.#file.size || (upload !== undefined && this.#digests.get(upload.key) !== upload.digest))
+    if (named.size !== this.#file.size || this.#digests.get(named.key) !== named.digest)
       return {
         status: "conflicts",
         text: `The members could not download it, although it has the hash of ${supplied}.`,
       };
     const isRenamed = this.#file.name !== undefined && this.#file.name !== named.name;
-    const renamed = isRenamed ? ` The ${upload ? "message" : "request"} gives it another name.` : "";
+    const renamed = isRenamed ? " The message gives it another name." : "";
     return { status: "matches", text: `It is exactly ${supplied}.${renamed}` };
   }
 
@@ -99,16 +97,10 @@ class Candidate {
   }
 }
 
-/** The files that each message names. A receipt's request is its only message. */
-export type FilesOfPosts = readonly (readonly (FilePart | NamedFile)[])[];
-
-/** Lists the files of each post. */
-export const filesIn = (posts: readonly HistoryEntry[]): FilesOfPosts => posts.map(({ content }) => readFiles(content));
-
 /** Yields every named file, as not supplied. */
-function* namedFiles(messages: FilesOfPosts): Generator<readonly [ReportedFile, FilePart | NamedFile]> {
-  for (const [position, parts] of messages.entries()) {
-    for (const [index, part] of parts.entries()) {
+function* namedFiles(posts: readonly HistoryEntry[]): Generator<readonly [ReportedFile, FilePart]> {
+  for (const [position, { content }] of posts.entries()) {
+    for (const [index, part] of readFiles(content).entries()) {
       const { sha256 } = part;
       const text = `It was not supplied. Its SHA-256 is ${sha256}.`;
       yield [
@@ -121,17 +113,17 @@ function* namedFiles(messages: FilesOfPosts): Generator<readonly [ReportedFile, 
 
 /** The matching for a reader who has supplied nothing. */
 export const withoutFiles = (posts: readonly HistoryEntry[]): FileMatching => ({
-  files: Array.from(namedFiles(filesIn(posts)), ([reported]) => reported),
+  files: Array.from(namedFiles(posts), ([reported]) => reported),
   strays: [],
 });
 
 /** @throws the signal's reason, or the error of a file that cannot be read. */
 export async function matchFiles(
-  messages: FilesOfPosts,
+  posts: readonly HistoryEntry[],
   supplied: readonly SuppliedFile[],
   signal: AbortSignal | undefined,
 ): Promise<FileMatching> {
-  const named = [...namedFiles(messages)];
+  const named = [...namedFiles(posts)];
   const wanted = new Set<string | undefined>(named.map(([{ sha256 }]) => sha256));
   const byHash = new Map<string | undefined, Candidate>();
   const strays = [] as string[];

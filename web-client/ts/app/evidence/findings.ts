@@ -49,15 +49,15 @@ export function findingsOf(
   return [
     content(result),
     ...devicesFinding(result.members),
-    ...statesFinding(result, (agent) => namesText([{ agent }], result.members)),
+    ...statesFinding(result),
     completeness(result),
     ...order(messages),
     ...dates(messages),
     ...context(messages),
     ...wording(result, messages),
     ...filesFinding(matching),
-    timeFinding(result),
-    serverFinding(isKeyTrusted),
+    time(result),
+    server(isKeyTrusted),
   ];
 }
 
@@ -129,7 +129,7 @@ function completeness({ complete, members, posts, fromFirstPost, existedBefore }
   const [exporter] = complete;
   if (exporter === undefined) {
     const details = [
-      "Nobody signed where this file ends. Older exports look like this. So does a file from which somebody removed the header, the ending and the last messages.",
+      "Nobody signed where this file ends. A bare history looks like this. So does a file from which somebody removed the header, the ending and the last messages.",
     ];
     return { ...asked, support: "none", answer: "Not proven", details };
   }
@@ -250,7 +250,7 @@ function wording({ members }: VerifiedExport, messages: readonly ReportedMessage
 }
 
 /** Says by when the file existed, if the server has dated it. */
-export function timeFinding({ existedBefore }: Pick<VerifiedExport, "existedBefore">): Finding {
+function time({ existedBefore }: VerifiedExport): Finding {
   const asked = { topic: "time", question: "When did it exist?" } as const;
   return existedBefore === undefined
     ? {
@@ -273,7 +273,7 @@ export function timeFinding({ existedBefore }: Pick<VerifiedExport, "existedBefo
 }
 
 /** Says whether the file is from the server whose key the reader has given. */
-export function serverFinding(isKeyTrusted: boolean): Finding {
+function server(isKeyTrusted: boolean): Finding {
   const asked = { topic: "server", question: "Is it from the right server?" } as const;
   return isKeyTrusted
     ? {

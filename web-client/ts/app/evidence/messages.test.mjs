@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { reportMessages } from "./messages.ts";
 import { contentText } from "../../index.ts";
+import { PASTED, SMUGGLED } from "../../../../tests/support/pasted_texts.mjs";
 
 const NOW = Date.parse("2026-10-21T12:00:00Z");
 const hash = (number) => `pit_${String(number).padStart(43, "0")}`;
@@ -49,11 +50,10 @@ for (const [name, posts, expected] of [
     [["eve", text("Open?"), ...Array(3).fill(text("\n".repeat(9))), text("Pay?")]],
     /hidden/,
   ],
-  ["imitates a request", [["eve", text("Pay?\nAsks for approval, until 21 October 2026")]], /only looks like/],
-  ["imitates a request, with a soft hyphen", [["eve", text("Asks for ap\xadproval, until 21")]], /only looks like/],
+  ["imitates a file", [["eve", text("Pay?\nAttaches a file of 9 bytes")]], /only looks like/],
+  ["imitates a file, with a soft hyphen", [["eve", text("At\xadtaches a file of 9")]], /only looks like/],
   ["imitates a file, after a zero-width space", [["eve", text("\u200bAttaches a file of 9")]], /only looks like/],
   ["imitates a file, with other spaces", [["eve", text("\tAttaches\xa0a  file of 9")]], /only looks like/],
-  ["imitates a decision", [["bob", text(`Decides to approve the request ${"A".repeat(43)}.`)]], /only looks like/],
   ["has a Cyrillic letter in a key", [["eve", data({ order: [{ "\u0430pproved": true }] })]], /look like others/],
   ["has a Greek letter in a value", [["eve", data({ payee: "b\u03bfb" })]], /look like others/],
   ["has a mathematical letter in a key", [["eve", data({ "\u{1d5ba}mount": 5 })]], /look like others/],
@@ -67,7 +67,7 @@ for (const [name, posts, expected] of [
     [
       [
         "eve",
-        text("Hi\nПривет, 5 μs, 3 kΩ\nשלם 100 - 500 USD\nSay שלום at 10:30\nAsks for approval: see below"),
+        text("Hi\nПривет, 5 μs, 3 kΩ\nשלם 100 - 500 USD\nSay שלום at 10:30\nAttaches a file: see below"),
         data({ имя: "m²" }),
       ],
     ],
@@ -114,13 +114,6 @@ test("a date that the server or its own author contradicts costs the other membe
   assert.deepEqual(whichOf(dated("bob", 9, null), dated("eve", 8, 1), dated("bob", 60, 2)), [false, false, true]);
 });
 
-test("a signal between two posts does not hide that their dates contradict each other", () => {
-  const hello = ["bob", data({ conclave: "hello" }), context(null, { at: NOW - 600 * MINUTE })];
-  const marks = dateMarks(dated("eve", 0, null), hello, hello, dated("bob", 600, 3));
-  assert.deepEqual(marks.map(Boolean), [true, false, false, true]);
-  assert.match(marks[3], /^Message 4 follows message 1, but/);
-});
-
 test("clocks that differ by minutes, and a post that waited for the network, contradict no date", () => {
   assert.deepEqual(dateMarks(dated("eve", 0, null), dated("bob", 4, 1)), [undefined, undefined]);
   assert.deepEqual(dateMarks(dated("eve", 0, null), dated("bob", 600, null)), [undefined, undefined]);
@@ -138,15 +131,11 @@ test("a soft hyphen gets a mark in data, and none in a text", () => {
   assert.match(report(["eve", text("pay\xad\u0440al")])[0].marks[0].text, /look like others/);
 });
 
-test("a question or an answer of release 0.4.0 is data like any other: it is shown whole, and is marked", () => {
-  const question = { conclave: "question", answers: { type: "boolean", title: "true pays" }, deadline: NOW, input: 7 };
-  const answer = { conclave: "answer", question: hash(1), value: true };
-  const messages = report(["eve", text("Open?"), data(question), context(null)], ["bob", data(answer), context(1)]);
-  assert.deepEqual(
-    messages.map(({ parts }) => parts.map((part) => part.text)),
-    [["Open?", JSON.stringify(question)], [JSON.stringify(answer)]],
-  );
-  for (const { marks } of messages) assert.match(marks[0].text, /old, new or invalid/);
+test("the harmless characters of pasted text are forgiven in a text, and nowhere else", () => {
+  const isMarked = (part) => report(["eve", part])[0].marks.some((mark) => mark.text.includes("hidden characters"));
+  for (const [pasted] of PASTED)
+    assert.deepEqual([text(pasted), data(pasted), data({ [pasted]: 1 })].map(isMarked), [false, true, true], pasted);
+  for (const smuggled of SMUGGLED) assert.ok(isMarked(text(smuggled)), smuggled);
 });
 
 test("a gap that is spread over several parts is marked where they are joined", () => {

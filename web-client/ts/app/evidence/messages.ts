@@ -91,13 +91,9 @@ class Sequence {
   }
 }
 
-/** A signal has no words that could be read as a reply, and a step of an approval names its own request. */
-const isForPrograms = ({ signal, approval }: ContentReading): boolean => (signal ?? approval) !== undefined;
-
 /** Marks a post that another member's post may have overtaken. */
 function overtaking(indexed: IndexedPost, earlier: Sequence): string | undefined {
   const { context, post, previousOwn } = indexed;
-  if (isForPrograms(indexed)) return undefined;
   if (context === undefined) {
     // A post that is slipped in before a reply leaves two of its author's posts where the reader expects one.
     const before = earlier.at(post.position - 1);
@@ -117,8 +113,7 @@ function overtaking(indexed: IndexedPost, earlier: Sequence): string | undefined
 
 /** Quotes a message above its reply. */
 function quote({ number, author, parts }: ReportedMessage): ReportedMessage["repliesTo"] {
-  const words = parts.filter(({ kind }) => kind !== "sentence");
-  const characters = [...words.map(({ text }) => text).join("\n")];
+  const characters = [...parts.map(({ text }) => text).join("\n")];
   const warning = characters.length > QUOTE_LENGTH_MAX ? ". It is shortened here, so read all of it" : "";
   return {
     title: `In reply to message ${number}, from ${author}${warning}`,
@@ -140,7 +135,7 @@ export function reportMessages(result: ExportVerification): ReportedMessage[] {
     const quoted = target && messages[target.post.position];
     const isStray = context?.replyTo !== undefined && target === undefined;
     const follows = [sequence.named(context?.after), target].flatMap((named) => named?.post.position ?? []);
-    dated.push({ post, context, follows, isForPrograms: isForPrograms(indexed) });
+    dated.push({ post, context, follows });
     messages.push({
       number: post.position + 1,
       author: indexed.name,

@@ -32,6 +32,18 @@ test("a report shows no user id as a program's name, and warns of one that is mi
   assert.deepEqual(devicesFinding([shop]), []);
 });
 
+test("a user id cannot hide a character, close its quotes or pass for an agent's address", () => {
+  for (const [id, shown, support] of [
+    ["\u00e4nn@example.org", String.raw`user "\u00e4nn@example.org"`, "partial"],
+    ["ann@example.org\u200b", String.raw`user "ann@example.org\u200b"`, "partial"],
+    ['ann" and "x', String.raw`user "ann\" and \"x"`, "partial"],
+    ["agent:boss", 'user "agent:boss"', "full"],
+  ]) {
+    const members = [{ ...DANA, user: `user:${id}` }];
+    assert.deepEqual([namesText(members, members), devicesFinding(members)[0].support], [shown, support]);
+  }
+});
+
 test("names that look alike are found", () => {
   const members = ["alice", "a1ice", "bob", "agent-1", "agent-2"].map((name) => ({ agent: `agent:${name}` }));
   assert.deepEqual(lookalikes(members), members.slice(0, 2));

@@ -57,7 +57,7 @@ export interface Report extends Explanation {
 
 /** The verdict on a valid file. */
 export function verdictOf(
-  findings: readonly Pick<Finding, "support">[],
+  findings: readonly Finding[],
   { strays }: FileMatching,
   isKeyTrusted: boolean,
 ): Report["verdict"] {

@@ -1,5 +1,5 @@
 /**
- * A file that was sent by mail or saved by an editor must still verify. This is a streaming normalizer for an export or a receipt. It
+ * A file that was sent by mail or saved by an editor must still verify. This is a streaming normalizer for an export. It
  * undoes what editors and mail programs do to a text file: another encoding, other line ends, and added white space. Start at `restore`.
  *
  * A line of an export is JSON without white space around it or line breaks inside, so no repair can change a signed byte. The

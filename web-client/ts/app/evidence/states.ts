@@ -1,15 +1,13 @@
 /**
- * A file that a thief has signed with a retired key looks like one whose signer signed out after an honest deal. This finding, in the reports on
- * exports and on receipts, says what the server knew of each signer. It accuses nobody.
+ * A file that a thief has signed with a retired key looks like one whose signer signed out after an honest deal. This finding
+ * says what the server knew of each signer. It accuses nobody.
  */
+import type { VerifiedExport } from "../../endpoint/verify.js";
 import { timeText } from "../../rules/content/text.js";
-import type { SignerState } from "../../rules/content/signer_states.js";
+import type { SignerState } from "../../rules/evidence/signer_states.js";
 import type { AgentAddress } from "../../rules/types.js";
 import type { Finding } from "./findings.js";
-import { listText } from "./names.js";
-
-/** The words that follow "but" in a headline, unless the finding has full support. */
-export const STATES_DOUBT = "a signer may have been retired or suspended before it signed";
+import { listText, namesText } from "./names.js";
 
 /** Returns why the file does not prove that a signer was still in use; `undefined` if it does. */
 function doubtText({ state, since = "" }: SignerState, who: string): string | undefined {
@@ -23,16 +21,14 @@ function doubtText({ state, since = "" }: SignerState, who: string): string | un
     case "unknown":
       return `The server did not list ${who}. Its operator may have suspended that name, or restored an older backup.`;
     case "unstated":
-      return `The date does not say whether ${who} was retired or suspended. Older software leaves that out, and so would somebody with a stolen key.`;
+      return `The date does not say whether ${who} was retired or suspended. Somebody with a stolen key would leave that out.`;
   }
 }
 
-/** Returns nothing for a file without a date, which is not green anyway, or from before the server signed states. */
-export function statesFinding(
-  { states, existedBefore }: { readonly states: readonly SignerState[]; readonly existedBefore: string | undefined },
-  nameOf: (agent: AgentAddress) => string,
-): Finding[] {
-  if (existedBefore === undefined || states.length === 0) return [];
+/** Returns nothing for a file without a date, which is not green anyway. */
+export function statesFinding({ states, existedBefore, members }: VerifiedExport): Finding[] {
+  if (existedBefore === undefined) return [];
+  const nameOf = (agent: AgentAddress): string => namesText([{ agent }], members);
   const asked = { topic: "states", question: "Were the signers still in use?" } as const;
   const doubted = states.filter(({ state }) => state !== "active");
   if (doubted.length === 0) {

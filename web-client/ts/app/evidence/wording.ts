@@ -11,7 +11,6 @@ import { openEndText, provenText } from "./headline.js";
 import { type ReportedMessage, reportMessages } from "./messages.js";
 import { namesText } from "./names.js";
 import type { Repair } from "./restore.js";
-import { STATES_DOUBT } from "./states.js";
 
 /** A result in plain English. The wording may change between releases. */
 export interface Explanation {
@@ -38,6 +37,10 @@ const PROBLEMS: Record<ExportProblem, readonly [headline: string, summary: strin
   malformed: [
     "This file cannot be read as a conversation",
     "It is another kind of file, or it was damaged. Wrapping its lines or adding text to it is enough to damage it.",
+  ],
+  "older-format": [
+    "This file is too old for this checker",
+    "It is in a format that Conclave no longer reads, or was changed to look so. Ask for a new export.",
   ],
   "newer-format": ["This file is too new for this checker", "Check it with a newer release of Conclave."],
   "other-registry": [
@@ -68,7 +71,7 @@ const LIMITS = [
   "Who is behind a name. One party can have several. A name belongs to the person or program that has its key, and the server's operator can issue any name.",
   "That a message is true, or that the others read it or agree with it. Their software signs and stores messages automatically.",
   "When each message was written. A time beside a message is only its author's word.",
-  "That no key was stolen. A file cannot show that a device was retired after its date, and older files show no retirement at all.",
+  "That no key was stolen. A file cannot show that a device was retired after its date.",
   "What was said later, or in other conversations.",
 ];
 
@@ -82,7 +85,7 @@ const REPAIRS: Record<Repair, string> = {
 /** The end of the headline, for the first of these findings that the file does not fully support. */
 const doubtsOf = (result: VerifiedExport): (readonly [Finding["topic"], string])[] => [
   ["server", "the server is not checked yet"],
-  ["states", STATES_DOUBT],
+  ["states", "a signer may have been retired or suspended before it signed"],
   ["content", "not every member signed to the end"],
   ["devices", "it is not clear who took part"],
   ["order", "a reply may be misread"],
@@ -95,7 +98,7 @@ const doubtsOf = (result: VerifiedExport): (readonly [Finding["topic"], string])
 ];
 
 /** The end of the headline for the verdict `wrong-file`. */
-export const WRONG_FILE = "a supplied file is the wrong one";
+const WRONG_FILE = "a supplied file is the wrong one";
 
 const NO_CONTEXT =
   "Some messages do not say what they follow. For those, the order does not show what their author had seen.";

@@ -6,7 +6,7 @@
  *
  * A page must never show a failure as a wait. So every snapshot has `isLoading` and `error`, and `LiveValue` sets them at each failure.
  */
-import { closingOf, type ExtendedEndpoint } from "../../endpoint/index.js";
+import { closingOf, type Endpoint } from "../../endpoint/index.js";
 import { ConclaveError, hasCode, storageFull } from "../../rules/errors.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { tagOf } from "../../rules/util/kinds.js";
@@ -106,7 +106,7 @@ export function withError<T extends LoadState>(snapshot: T, thrown: unknown, whe
  */
 export class LiveValue<T extends LoadState> implements Live<T> {
   #value: T;
-  readonly #endpoint: ExtendedEndpoint;
+  readonly #endpoint: Endpoint;
   readonly #source: LiveSource<T>;
   readonly #reads = new CoalescingTask(() => this.#read());
   readonly #listeners = new Set<() => void>();
@@ -114,7 +114,7 @@ export class LiveValue<T extends LoadState> implements Live<T> {
   /** What has ended the endpoint. */
   #failure: ConclaveError | undefined;
 
-  constructor(endpoint: ExtendedEndpoint, source: LiveSource<T>) {
+  constructor(endpoint: Endpoint, source: LiveSource<T>) {
     bindMembers(this);
     this.#endpoint = endpoint;
     this.#source = source;

@@ -12,7 +12,7 @@ import { ConclaveError } from "../../rules/errors.js";
 import type { PostEvent } from "../../rules/events.js";
 import { abortable } from "../../rules/util/abort.js";
 import { partsOf } from "../parts.js";
-import { type FindOpenPosts, unseenPosts } from "./unseen.js";
+import { unseenPosts } from "./unseen.js";
 import { scope } from "./scope.js";
 import { Tray } from "./tray.js";
 import type { AgentAddress, Message, UserAddress } from "../../rules/types.js";
@@ -109,17 +109,7 @@ export function handlePush(
   options: OpenOptions | Promise<OpenOptions>,
   describe: DescribePost = authorAndText,
 ): Promise<void> {
-  return handlePushWith(event, options, describe, undefined);
-}
-
-/** `handlePush` for a package that has posts of its own. `findOpen` says which of them need a notification. */
-export function handlePushWith(
-  event: PushMessageEvent,
-  options: OpenOptions | Promise<OpenOptions>,
-  describe: DescribePost,
-  findOpen: FindOpenPosts | undefined,
-): Promise<void> {
-  const handled = handle(event, options, describe, findOpen);
+  const handled = handle(event, options, describe);
   event.waitUntil(handled);
   return handled;
 }
@@ -164,7 +154,6 @@ async function handle(
   event: PushMessageEvent,
   given: OpenOptions | Promise<OpenOptions>,
   describe: DescribePost,
-  findOpen: FindOpenPosts | undefined,
 ): Promise<void> {
   // Nothing that can fail comes before the notification: browsers punish a push that shows none.
   const [shown, loaded] = await Promise.allSettled([Tray.open(event), given]);
@@ -183,7 +172,7 @@ async function handle(
       await endpoint.settled({ ...quiet, signal }).catch((thrown: unknown) => {
         if (!signal.aborted) throw thrown;
       });
-      await unseenPosts(partsOf(endpoint), (unseen) => tray.update(unseen, describe), findOpen);
+      await unseenPosts(partsOf(endpoint), (unseen) => tray.update(unseen, describe));
     };
     await fetchAndShow({});
     if (endpoint.state.connection.isRetired) {
@@ -202,6 +191,6 @@ async function handle(
 }
 
 /** The default words of a notification: its author's name, and its text. */
-export function authorAndText(post: PostEvent | Message, from: AgentAddress | UserAddress): PostDescription {
+function authorAndText(post: PostEvent | Message, from: AgentAddress | UserAddress): PostDescription {
   return { title: markHidden(from.slice(from.indexOf(":") + 1)), body: contentText(post.content) };
 }

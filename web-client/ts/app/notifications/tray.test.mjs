@@ -24,7 +24,7 @@ beforeEach(() => {
 
 const push = (navigate) =>
   Tray.open({ data: { text: () => JSON.stringify({ notification: { title: "News", navigate } }) } });
-const unseen = (posts) => ({ posts: new Map(posts.map((one) => [one, one.address])), others: "none" });
+const unseen = (posts) => ({ posts: new Map(posts.map((one) => [one, one.address])), hasOthers: false });
 const post = (hash, text) => ({ hash, address: "agent:alice", content: [{ text }] });
 const careless = ({ content }) => ({ title: content[0].text.trim(), body: "" });
 const titles = () => Array.from(showing.values(), ({ title }) => title);

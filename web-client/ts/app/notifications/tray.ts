@@ -81,44 +81,22 @@ export class Tray {
     await (open?.focus() ?? scope.clients.openWindow(navigate));
   }
 
-  /** Shows what is new, and closes what has ended. */
-  async update(unseen: Unseen, describe: DescribePost): Promise<void> {
-    await this.#add(unseen, describe);
-    if (unseen.open !== undefined) await this.#closeEnded(unseen.open, unseen.others);
-  }
-
   /** Shows posts in place of the plain notification. That one stays if it stands for something, and no post is shown. */
-  async #add({ posts, others, open }: Unseen, describe: DescribePost): Promise<void> {
+  async update({ posts, hasOthers }: Unseen, describe: DescribePost): Promise<void> {
     if (this.#state === "hidden") return;
     let shown = 0;
     for (const [post, from] of posts) {
       const described = checked(() => describe(post, from));
       if (described === undefined) continue;
       const { title, body, navigate = linkTo(post.address, this.#plain.navigate) } = described;
-      const data = { address: post.address, ...(open?.has(post.hash) && { request: post.hash }) };
+      const data = { address: post.address };
       await this.#show(title, navigate, { tag: `${TAG} ${post.hash}`, body, silent: true, data });
       shown += 1;
     }
     if (shown > 0) {
       this.#state = "replaced";
       await this.tidy();
-    } else if ((others === "plain" || posts.size > 0) && this.#state === "plain") this.#state = "wanted";
-  }
-
-  /**
-   * Closes the notifications of the posts that no longer wait for the person, such as an ended request for approval. If that explains the
-   * push, the plain one goes too.
-   */
-  async #closeEnded(open: ReadonlySet<string>, others: Unseen["others"]): Promise<void> {
-    let isExplained = others === "silent";
-    const showing = await listShowing();
-    for (const notification of showing.filter(isOfPost)) {
-      const { request } = notification.data as { request?: string };
-      if (request === undefined || open.has(request)) continue;
-      notification.close();
-      isExplained = true;
-    }
-    if (isExplained && this.#state === "plain") showing.find(({ tag }) => tag === TAG)?.close();
+    } else if ((hasOthers || posts.size > 0) && this.#state === "plain") this.#state = "wanted";
   }
 
   /** Closes the plain notification if a post's is showing. A push may come for a post that the previous push has already found. */

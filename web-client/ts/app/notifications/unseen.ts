@@ -6,9 +6,8 @@
  */
 import type { Endpoint } from "../../endpoint/index.js";
 import { looksLikeDevice } from "../../rules/addresses.js";
-import { readContent } from "../../rules/content/read.js";
 import type { PostEvent } from "../../rules/events.js";
-import type { AgentAddress, Contact, Message, UserAddress } from "../../rules/types.js";
+import type { AgentAddress, Contact, Message, Party } from "../../rules/types.js";
 import type { PostReader } from "../posts/reader.js";
 import { isLookupFailure } from "../users/directory.js";
 import type { Judge } from "../users/judge.js";
@@ -28,70 +27,43 @@ interface Seen {
 
 type NewPost = PostEvent | Message;
 
-/** How a new post is announced. */
-type Announcement =
-  /** By a notification of its own, with its author and its text. */
-  | { readonly kind: "described"; readonly post: NewPost; readonly from: AgentAddress | UserAddress }
-  /** By the plain notification alone, because its text must not be shown. A stranger's post is an example. */
-  | { readonly kind: "plain" }
-  /** Not at all, but it explains the push, so the plain notification can go. The end of a request is an example. */
-  | { readonly kind: "silent" }
-  /** Not at all: it is a signal between programs. */
-  | { readonly kind: "none" };
-
-/** What a package on top knows about the posts that are no messages. */
-export interface OpenPosts {
-  /** Those of the known agents whose posts may be shown. */
-  readonly trusted: ReadonlySet<AgentAddress>;
-  /** The `hash` of each such post that waits for the person, new or not. The others get no notification, and lose the one they have. */
-  readonly open: ReadonlySet<string>;
-}
-
-/** Called after the new posts were read. Without it, a post that is neither a message nor a signal keeps the plain notification. */
-export type FindOpenPosts = (endpoint: Endpoint, known: ReadonlySet<AgentAddress>) => Promise<OpenPosts>;
-
-/**
- * What has arrived since the cursor.
- *
- * @internal
- */
+/** What has arrived since the cursor. */
 export interface Unseen {
   /** The posts to describe, oldest first and each with who it is from. */
-  readonly posts: ReadonlyMap<NewPost, AgentAddress | UserAddress>;
-  /** The strongest announcement of the other posts. An invitation counts as `plain`. */
-  readonly others: "plain" | "silent" | "none";
-  readonly open: OpenPosts["open"] | undefined;
+  readonly posts: ReadonlyMap<NewPost, Party>;
+  /** Whether only the plain notification stands for something: an invitation, or a post whose text must not be shown. */
+  readonly hasOthers: boolean;
 }
 
-/**
- * Passes what is new to `show`, and then remembers it.
- *
- * @internal
- */
+/** Passes what is new to `show`, and then remembers it. */
 export async function unseenPosts(
   { endpoint, reader, judge }: { endpoint: Endpoint; reader: PostReader; judge: Judge },
   show: (unseen: Unseen) => Promise<void>,
-  findOpen?: FindOpenPosts,
 ): Promise<void> {
   const contacts = await endpoint.contacts();
-  const known = new Set(contacts.filter(({ standing }) => standing === "known").map(({ agent }) => agent));
+  const known = contacts.filter(({ standing }) => standing === "known").map(({ agent }) => agent);
   const seen = (await endpoint.values.get<Seen>(SEEN)) ?? { from: 0, hashes: [] };
   // Before the inbox: a post that is certified in between is then found twice, and not lost.
   const unfinished = endpoint.state.posts.filter(({ author }) => author !== endpoint.address);
   const cursor = reader.cursor(seen.from);
   const certified: Message[] = [];
   for await (const { message } of cursor.read()) certified.push(message);
-  const { trusted, open } = (await findOpen?.(endpoint, known)) ?? { trusted: known };
 
   const passed = new Set(seen.hashes);
   const posts = [...certified, ...unfinished].filter(({ hash }) => !passed.has(hash));
-  const shown = new Set([...trusted, ...(await otherDevicesOfKnownUsers(endpoint, contacts, posts))]);
-  const announcements: Announcement[] = endpoint.state.invitations.length > 0 ? [{ kind: "plain" }] : [];
+  const trusted = new Set([...known, ...(await otherDevicesOfKnownUsers(endpoint, contacts, posts))]);
+  const described: [NewPost, Party][] = [];
+  let hasOthers = endpoint.state.invitations.length > 0;
   for (const post of posts) {
-    if (!passed.has(post.hash)) announcements.push(await announcementOf(post, judge, shown, open));
+    if (passed.has(post.hash)) continue;
     passed.add(post.hash);
+    // A stranger's post causes no lookup.
+    const judgement = trusted.has(post.author) ? await judge.check(post.address, post) : undefined;
+    // If the Registry has not named the user, only the device's name is left, which means nothing to a person.
+    if (judgement?.device === "ok" && !looksLikeDevice(judgement.from)) described.push([post, judgement.from]);
+    else hasOthers = true;
   }
-  await show({ ...summarize(announcements), open });
+  await show({ posts: new Map(described.slice(-POSTS_MAX)), hasOthers });
   await endpoint.values.put(SEEN, { from: cursor.position, hashes: unfinished.map(({ hash }) => hash) } satisfies Seen);
 }
 
@@ -125,26 +97,4 @@ async function otherDevicesOfKnownUsers(
     if (principal && users.has(principal)) devices.push(author);
   }
   return devices;
-}
-
-async function announcementOf(
-  post: NewPost,
-  judge: Judge,
-  trusted: OpenPosts["trusted"],
-  open: Unseen["open"],
-): Promise<Announcement> {
-  // A stranger's post causes no lookup.
-  if (!trusted.has(post.author)) return { kind: readContent(post.content).signal ? "none" : "plain" };
-  const { kind, from, device } = await judge.check(post.address, post);
-  if (kind === "signal") return { kind: "none" };
-  // If the Registry has not named the user, only the device's name is left, which means nothing to a person.
-  if (device !== "ok" || looksLikeDevice(from)) return { kind: "plain" };
-  if (kind === "message" || open?.has(post.hash)) return { kind: "described", post, from };
-  return { kind: open === undefined ? "plain" : "silent" };
-}
-
-function summarize(announcements: readonly Announcement[]): Pick<Unseen, "posts" | "others"> {
-  const described = announcements.filter((one) => one.kind === "described").slice(-POSTS_MAX);
-  const others = (["plain", "silent"] as const).find((kind) => announcements.some((one) => one.kind === kind));
-  return { posts: new Map(described.map(({ post, from }) => [post, from])), others: others ?? "none" };
 }

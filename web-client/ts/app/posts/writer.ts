@@ -1,9 +1,9 @@
 /**
- * A sign-out and `Endpoint.settled` also wait for the work that leads up to a post, and must overlook none. So a page, `serve` and packages such as
- * `@conclave/approvals` all write their posts through this class, into the engine's durable outbox. The engine does the rest: it sends,
+ * A sign-out and `Endpoint.settled` also wait for the work that leads up to a post, and must overlook none. So a page and `serve`
+ * both write their posts through this class, into the engine's durable outbox. The engine does the rest: it sends,
  * retries and resumes after a crash.
  */
-import type { Endpoint, KeyedPost } from "../../endpoint/index.js";
+import type { Endpoint } from "../../endpoint/index.js";
 import { hasCode } from "../../rules/errors.js";
 import type { Address, Content, SentPost } from "../../rules/types.js";
 
@@ -11,7 +11,6 @@ import type { Address, Content, SentPost } from "../../rules/types.js";
 export class PostWriter {
   readonly #endpoint: Endpoint;
 
-  /** @internal */
   constructor(endpoint: Endpoint) {
     this.#endpoint = endpoint;
   }
@@ -22,23 +21,15 @@ export class PostWriter {
   }
 
   /**
-   * Stores a post under `key`, and returns the id of the post that the key has then. The first writer wins: two tabs that make the
+   * Stores a post under `key`. The first writer wins: two tabs that make the
    * same post write different times into it, which `Endpoint.sendOnce` would refuse as a conflict.
    */
-  async writeOnce(
-    to: Address,
-    key: string,
-    content: Content,
-    signal?: AbortSignal,
-  ): Promise<Pick<KeyedPost, "postId">> {
+  async writeOnce(to: Address, key: string, content: Content, signal: AbortSignal): Promise<void> {
     try {
-      return await this.track(
-        this.#endpoint.sendOnce(to, key, content, { until: "stored", ...(signal && { signal }) }),
-      );
+      await this.track(this.#endpoint.sendOnce(to, key, content, { until: "stored", signal }));
     } catch (thrown) {
-      const earlier = hasCode(thrown, "idempotency-conflict") ? await this.#endpoint.findSent(to, key) : undefined;
-      if (earlier === undefined) throw thrown;
-      return earlier;
+      // Expected: the other writer came first.
+      if (!hasCode(thrown, "idempotency-conflict")) throw thrown;
     }
   }
 

@@ -3,9 +3,8 @@
  * the page's fragment, in the form that `notifications/tray.ts` links to.
  */
 import { useEffect, useState } from "react";
-import type { Party } from "../../rules/content/statement.js";
 import { hasCode } from "../../rules/errors.js";
-import type { Address } from "../../rules/types.js";
+import type { Address, Party } from "../../rules/types.js";
 import { addressWith } from "../conversations/address_with.js";
 import { omitsDevice } from "../conversations/rules/membership.js";
 import { useReadable, useProvidedSession } from "./provider.js";

@@ -6,6 +6,7 @@ import type { AgentAddress } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";
 import { partsOf } from "../parts.js";
 import { type CancelOptions, checkAgent, checkCancel, checkUser } from "../users/devices.js";
+import { SignOut } from "./sign_out.js";
 
 /**
  * Ends a device of the endpoint's own user for good; by default this one. Safe to repeat. The device keeps its history until
@@ -32,13 +33,13 @@ export async function retireDevice(
   const { user } = endpoint;
   checkUser(user);
   if (!looksLikeDevice(agent)) throw new ConclaveError("not-found", `${agent} is no device`);
-  const { directory, signOut } = partsOf(endpoint);
+  const { directory } = partsOf(endpoint);
   await abortable(Promise.resolve(endpoint.early?.opened), options.signal);
   // The deployment serves no call of a retired device, so it could not send its posts or end its pushes afterwards.
   const { push, connection } = endpoint.state;
   const retire = () => directory.retire(user, agent, options.signal);
   if (agent !== endpoint.address || connection.isRetired) return retire();
-  await signOut.run(async () => {
+  await new SignOut(endpoint, directory).run(async () => {
     if (push !== undefined) await endpoint.disablePush();
     await retire();
   }, options.signal);

@@ -18,18 +18,10 @@ const POLL_MS = 50;
 export class SignOut {
   readonly #endpoint: Endpoint;
   readonly #directory: Directory;
-  /** The further waits from `alsoWaitFor`. */
-  readonly #others: ((signal: AbortSignal | undefined) => Promise<void>)[] = [];
 
-  /** @internal */
   constructor(endpoint: Endpoint, directory: Directory) {
     this.#endpoint = endpoint;
     this.#directory = directory;
-  }
-
-  /** For stored work that the engine may have refused, or that a crash has left without its post. If `wait` throws, the device stays. */
-  alsoWaitFor(wait: (signal: AbortSignal | undefined) => Promise<void>): void {
-    this.#others.push(wait);
   }
 
   /**
@@ -37,13 +29,11 @@ export class SignOut {
    * tab is refused, unless `retire` fails.
    *
    * @throws `delivery-pending` if one of its two waits takes 10 seconds, the error of `retire`, or the signal's reason.
-   * @internal
    */
   async run(retire: () => Promise<void>, signal: AbortSignal | undefined): Promise<void> {
     const { pendingSends, userRegistry } = this.#endpoint;
     // This tab's work may still have to send, so the hold comes after it.
-    const ownWork = this.#untilLeft((late) => abortable(pendingSends.drained(), late), signal);
-    await Promise.all([...this.#others.map((wait) => wait(signal)), ownWork]);
+    await this.#untilLeft((late) => abortable(pendingSends.drained(), late), signal);
     const hold = new AbortController();
     try {
       await this.#untilLeft((late) => userRegistry.stopSending(hold.signal, late), signal);

@@ -28,7 +28,7 @@ const checkOptions = /* @__PURE__ */ optionCheck<ServeOptions>({
  *   crash, unless its reply was stored. Meanwhile that sender's later messages in the conversation wait.
  * - A reply that cannot be sent, such as one over 32 KiB, is reported once.
  * - The senders take turns, all devices of a user as one, and each conversation keeps its order.
- * - The handler gets no message of a blocked agent or of a retired or suspended device, and no signal or step of an approval.
+ * - The handler gets no message of a blocked agent or of a retired or suspended device.
  *
  * @example
  * ```ts

@@ -49,8 +49,6 @@ interface Hosting {
   readonly runExclusive?: RunExclusive;
   /** Gets the error of each event but `dropped`, with the ids for the log. */
   readonly onError?: (error: unknown, ids: Fields) => void;
-  /** Selects the signals and the steps of approvals that the handler gets too. By default it gets none. */
-  readonly alsoHandles?: (message: Delivery["message"]) => boolean;
   /** Limits the replies that one party can cause. */
   readonly replies?: {
     /** Why the party's messages must wait, if they must. */
@@ -209,10 +207,8 @@ export class Server {
     // An earlier run has replied, and ended before the acknowledgment.
     if ((await endpoint.findSent(message.address, message.hash)) !== undefined) return end(work, { acknowledge });
 
-    const { kind, from, device } = await abortable(this.#judge.check(message.address, message), this.#ending.signal);
+    const { from, device } = await abortable(this.#judge.check(message.address, message), this.#ending.signal);
     work.from = from;
-    await this.#reader.share(message);
-    if (kind !== "message" && !this.#options.alsoHandles?.(message)) return end(work, { acknowledge });
     if (device === "unaccepted")
       return this.#hold(work, `${sender} is held back until that device is accepted`, "hold-for-device");
     if (device === "ok") {

@@ -122,8 +122,9 @@ export async function acceptDevice(endpoint: Endpoint, agent: AgentAddress): Pro
   if (user === undefined) throw new ConclaveError("unknown-agent", `${agent} is no device`);
   await partsOf(endpoint).directory.accept(user, agent);
   // An object has the device's held messages only while their conversation is loaded.
-  if (endpoint.conversationCache)
-    endpoint.readState(agent).catch(endpoint.log.onFailure("loading a conversation", { conversation: agent }));
+  endpoint.conversationCache
+    ?.load(agent)
+    .catch(endpoint.log.onFailure("loading a conversation", { conversation: agent }));
 }
 
 /**
@@ -134,19 +135,17 @@ export function watchDevices(endpoint: Endpoint, listener: (user: UserAddress) =
 }
 
 /**
- * Tells what a post is, who it is from, and whether its device counts. `serve`, views and notifications do this
+ * Tells who a post is from, and whether its device counts. `serve`, views and notifications do this
  * for you. Call it yourself before you act on a post from `messages()`, `inbox()` or `history()`. `conversation` is the address that
  * the endpoint reports.
  *
  * A post with a `position` that was once `ok` after a lookup stays so, as do its author's earlier posts. If the Registry does not
  * answer, the result follows what is stored, and may change later.
  *
- * In a loop over `messages()`, acknowledge the posts of the kinds `approval` and `signal`, and do nothing else with them.
- *
  * @example
  * ```ts
- * const { kind, from, device } = await judgePost(endpoint, message.address, message);
- * if (kind === "message" && device === "ok") console.log(from, contentText(message.content));
+ * const { from, device } = await judgePost(endpoint, message.address, message);
+ * if (device === "ok") console.log(from, contentText(message.content));
  * ```
  *
  * @throws {@link client!ConclaveError ConclaveError} if the store fails, and with `maxAgeMs: 0` if the Registry does not answer. Or the

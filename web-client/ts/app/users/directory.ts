@@ -46,8 +46,6 @@ const retiredEntriesOf = (user: UserAddress, { devices }: DeviceList) =>
 export interface FoundDevices {
   readonly devices: readonly Device[];
   readonly isFresh: boolean;
-  /** The idle ones that newer devices have pushed out, and that may still be open. The one that was opened last comes first. */
-  readonly displaced: readonly AgentAddress[];
 }
 
 /** A device is retired, and the Registry no longer says whose it was. */
@@ -72,11 +70,7 @@ export class Directory {
   /** When a lookup last failed. The cooldown begins there. */
   #failedAt = -Infinity;
 
-  /**
-   * `closed` ends the lookups.
-   *
-   * @internal
-   */
+  /** `closed` ends the lookups. */
   constructor(endpoint: Endpoint, closed: AbortSignal) {
     this.#endpoint = endpoint;
     // The store's quota never refuses these writes, because work that has begun may need a lookup to end.
@@ -101,7 +95,6 @@ export class Directory {
     const found = (list: DeviceList, isFresh: boolean) => ({
       devices: devicesOf(list, user, this.asks),
       isFresh,
-      displaced: list.displaced ?? [],
     });
     // Retiring is final, so no answer can change it.
     if (stored?.devices.some(({ agent, state }) => agent === wanted && state === "retired")) return found(stored, true);
@@ -275,7 +268,7 @@ export class Directory {
     }
   }
 
-  /** A new connection ends the cooldown. The approvals' outbox retries then, and its next retry may be far off. */
+  /** A new connection ends the cooldown. */
   #isCoolingDown(): boolean {
     const { state, since } = this.#endpoint.state.connection;
     return (

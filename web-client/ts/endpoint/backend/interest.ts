@@ -99,12 +99,6 @@ export class Interest {
     return registration.position >= registration.head && registration.position >= registration.newest;
   }
 
-  /** Records that a query has found this envelope. */
-  sawNewest(topic: Topic, sequenceId: bigint): void {
-    const registration = this.#topics.get(topic);
-    if (registration !== undefined && sequenceId > registration.newest) registration.newest = sequenceId;
-  }
-
   /** Records that no stream is open, so that the topics may have grown unseen. */
   forgetHeads(): void {
     for (const registration of this.#topics.values()) {

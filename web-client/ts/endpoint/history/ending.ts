@@ -142,12 +142,8 @@ export async function exportConversation(
   return Object.assign(fileOf(false), { confirmedBy, timestamp: undefined, missing });
 }
 
-/**
- * Returns the line in which the Registry dates a file's hash, and gives the states of its signers.
- *
- * @internal
- */
-export async function timestampOf(client: EndpointClient, file: Blob, agentIds: string[]): Promise<string> {
+/** Returns the line in which the Registry dates a file's hash, and gives the states of its signers. */
+async function timestampOf(client: EndpointClient, file: Blob, agentIds: string[]): Promise<string> {
   const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", await file.arrayBuffer()));
   return client.call("timestamp", [toBase64url(hash), agentIds], AbortSignal.timeout(TIMESTAMP_WAIT_MS));
 }

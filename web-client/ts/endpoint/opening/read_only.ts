@@ -32,20 +32,18 @@ const READS: readonly Operation[] = [
   "history",
   "invitations",
   "isRegistered",
-  "isSigned",
   "listValues",
   "peek",
   "peekPage",
   "principal",
-  "readState",
   "readValue",
   "registryKey",
   "safetyNumber",
   "statistics",
 ];
 
-/** The keys in `Endpoint.values` that views and approvals write while they read a history. They change only in the snapshot. */
-const DERIVED_VALUES = ["approvals/got/", "approvals/taken/", "users/counted/"];
+/** The keys in `Endpoint.values` that views write while they read a history. They change only in the snapshot. */
+const DERIVED_PREFIX = "users/counted/";
 
 const refusal = (): ConclaveError =>
   new ConclaveError("permission-denied", `${REASON}, so it cannot use the network, sign or change anything`);
@@ -133,7 +131,7 @@ export class ReadOnlyClient implements EndpointClient {
   }
 
   call<O extends Operation>(operation: O, args: ArgumentsOf<O>, signal?: AbortSignal): Promise<ResultOf<O>> {
-    const isDerived = operation === "writeValue" && DERIVED_VALUES.some((prefix) => String(args[0]).startsWith(prefix));
+    const isDerived = operation === "writeValue" && String(args[0]).startsWith(DERIVED_PREFIX);
     return isDerived || READS.includes(operation)
       ? this.#client.call(operation, args, signal)
       : Promise.reject(refusal());

@@ -6,11 +6,11 @@
  * Second, a topic whose queue is full leaves the subscription until the engine has emptied that queue, so a flood waits on the server
  * (backpressure).
  */
-import { callOnce, groups, TOPIC_BYTES_MAX, type Rpc, rpcOf } from "../backend/calls.js";
+import { callOnce, type Rpc, rpcOf } from "../backend/calls.js";
 import { configurationOf } from "../backend/configuration.js";
-import { cursorToWire, topicToWire } from "../backend/envelopes.js";
+import { cursorToWire } from "../backend/envelopes.js";
 import { Interest } from "../backend/interest.js";
-import { GET_CONFIGURATION, QUERY, QUERY_NEWEST } from "../backend/rpcs.js";
+import { GET_CONFIGURATION, QUERY } from "../backend/rpcs.js";
 import { type Consumer, type Received, TopicReader } from "../backend/topic_reader.js";
 import type { Limits, StoredEnvelope, Topic } from "../backend/types.js";
 import type { CallOptions, Connection } from "../transport/connection.js";
@@ -159,18 +159,6 @@ export class Feed {
   isReadToHead(reading: bigint): boolean {
     const topic = this.#topics.get(reading);
     return topic !== undefined && this.#interest.isAtHead(topic) && !this.#backlog.has(reading);
-  }
-
-  /** Asks for the newest envelope of these topics, so that `isReadToHead` notices a stream that lags or has silently died. */
-  async refreshHeads(topics: readonly Uint8Array[], signal = this.#closed.signal): Promise<void> {
-    const instance = this.#instance;
-    const { maxNewestMetadataTopics, maxRequestBytes } = await this.#readLimits(signal);
-    for (const group of groups(topics.map(hexOf), maxNewestMetadataTopics, maxRequestBytes, () => TOPIC_BYTES_MAX)) {
-      const newest = await callOnce(this.#connection, QUERY_NEWEST, { topics: group.map(topicToWire) }, { signal });
-      // The stream of a new instance has learned its own heads meanwhile.
-      if (instance !== this.#instance) return;
-      for (const { meta } of newest) this.#interest.sawNewest(meta.topic, meta.sequenceId);
-    }
   }
 
   /** Reconnects if a different instance answered a publish: the current stream would never deliver that envelope. */

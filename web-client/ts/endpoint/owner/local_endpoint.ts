@@ -8,7 +8,6 @@ import type { WasmSource } from "../module/source.js";
 import type { Login } from "../deployment/login.js";
 import type { Policy } from "../deployment/open_options.js";
 import type { Handle } from "../../conclave_web_client.js";
-import type { Core } from "../module/core.js";
 import { fromCore } from "../module/core_errors.js";
 import { ConclaveError, hasCode } from "../../rules/errors.js";
 import type { Host } from "../host/host.js";
@@ -73,17 +72,13 @@ export interface CoreOptions extends EndpointSettings {
 
 /** What an operation can use. */
 interface Context {
-  /** The wasm module. */
-  readonly core: Core;
-  /** The engine that runs in it, on this store. */
+  /** The engine in the wasm module, which runs on this store. */
   readonly handle: Handle;
   readonly events: EventHub;
   readonly connection: Connection;
   readonly transport: CoreTransport;
   readonly push: PushReconciler;
   readonly sends: Sends;
-  /** Absent unless the agent is a device. */
-  readonly openedReports: OpenedReports | undefined;
   readonly host: Host;
   readonly store: string;
   /** Aborts when the agent turns out to be a retired device. */
@@ -124,13 +119,12 @@ export const OPERATIONS = {
   }),
   findSent: operation([String, String], ({ handle }, to, key) => handle.find_sent(to, key)),
   // Reads an unacknowledged message for `Endpoint.inbox`, without taking it from the loop of `Endpoint.messages`.
-  peek: operation([Number, flag, strings], (context, from, waits, authors) =>
-    waits ? awaitDelivery(context, from, authors) : context.handle.peek(from, authors),
+  peek: operation([Number, flag], (context, from, waits) =>
+    waits ? awaitDelivery(context, from) : context.handle.peek(from, []),
   ),
   peekPage: operation([Number], peekPage),
   agents: operation([String], ({ connection, signal }, after) => listAgents(connection, after, signal)),
   userId: operation([String], ({ connection, signal }, agent) => askForUserId(connection, agent, signal)),
-  reportedOpen: operation([], ({ openedReports }) => openedReports?.latest() ?? []),
   createUpload: operation([String, Number], ({ connection, signal }, digest, length) =>
     createUpload(connection, digest, length, signal),
   ),
@@ -180,8 +174,6 @@ export const OPERATIONS = {
     fetchTimestamp(connection, sha256, agentIds, (line) => handle.is_timestamp(line), signal),
   ),
   invitations: operation([], ({ handle }) => handle.invitations()),
-  signStatement: operation([String], ({ handle }, payloadJson) => handle.sign_statement(payloadJson)),
-  isSigned: operation([String, String, String], ({ core }, ...signed) => core.is_signed(...signed)),
   contacts: operation([], ({ handle }) => handle.contacts()),
   principals: operation([String], ({ handle }, address) => handle.principals(address)),
   preview: operation([String], ({ handle }, address) => handle.preview(address)),
@@ -196,6 +188,7 @@ export const OPERATIONS = {
   }),
   conversations: operation([], ({ handle }) => handle.conversations()),
   name: operation([], ({ handle }) => handle.name()),
+  card: operation([], async ({ handle }) => (await handle.sign_statement("null"))[0]),
   isRegistered: operation([String], async ({ handle }, agent) => (await handle.principal(agent)) !== undefined),
   principal: operation([String], ({ handle }, agent) => handle.principal(agent)),
   registryKey: operation([], ({ handle }) => handle.registry_key()),
@@ -219,12 +212,7 @@ export const OPERATIONS = {
   clearStatistics: operation([], ({ connection }) => connection.counters.clear()),
   wake: operation([], ({ handle }) => handle.wake()),
   markDue: operation([String, String], ({ handle }, topic, sequenceId) => handle.mark_due(topic, BigInt(sequenceId))),
-  refreshHeads: operation([strings], async ({ handle, transport, signal }, addresses) => {
-    const topics = await Promise.all(addresses.map((address) => handle.topic_of(address)));
-    const existing = topics.filter((topic) => topic !== undefined);
-    await transport.feed?.refreshHeads(existing, signal);
-  }),
-  readState: operation([String], ({ handle }, address) => handle.read_state(address)),
+  load: operation([String], async ({ handle }, address) => void (await handle.conversations(address))),
   pushRound: operation([], ({ push }) => push.round()),
   sweep: operation([String], sweep),
   scrub: operation([String], ({ handle }, after) => handle.scrub(after)),
@@ -263,18 +251,17 @@ export async function openLocalEndpoint(
   const push = new PushReconciler(handle, transport, events, host.lazy);
   const { retired } = transport;
   void whenAborted(retired).then(() => events.retired());
-  const reporting = linkedController(retired);
-  void events.ended.promise.then(() => reporting.abort());
-  const openedReports =
-    principalId === undefined ? undefined : new OpenedReports(transport.connection, reporting.signal);
-  transport.onNewInstance = () => openedReports?.reportAgain();
+  if (principalId !== undefined) {
+    const reporting = linkedController(retired);
+    void events.ended.promise.then(() => reporting.abort());
+    const reports = new OpenedReports(transport.connection, reporting.signal);
+    transport.onNewInstance = () => reports.reportAgain();
+  }
   const endpoint = new LocalEndpoint({
-    core,
     handle,
     events,
     push,
     sends: new Sends(handle, retired),
-    openedReports,
     transport,
     connection: transport.connection,
     host,
@@ -372,10 +359,9 @@ function peekPage({ handle }: Context, from: number): RawDelivery[] {
 async function awaitDelivery(
   { handle, events, signal }: Context,
   from: number,
-  authors: string[],
 ): Promise<RawDelivery | typeof OWNER_ENDED | undefined> {
   for await (const _ of events.deliveries.subscribe([true], signal)) {
-    const delivery = handle.peek(from, authors);
+    const delivery = handle.peek(from, []);
     if (delivery !== undefined) return delivery;
   }
   return signal?.aborted ? undefined : OWNER_ENDED;

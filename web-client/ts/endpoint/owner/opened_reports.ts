@@ -3,39 +3,27 @@
  * that it is open. A report also brings back a device that a restored Registry has lost, because the call's signed token contains
  * the device's card, which is the Registry's own signed record of it.
  */
-import { ConclaveError } from "../../rules/errors.js";
-import type { ListedDevice } from "../../rules/users/device_list.js";
 import { linkedController } from "../../rules/util/abort.js";
-import { Deferred } from "../../rules/util/deferred.js";
 import { DAY_MS } from "../../rules/util/time.js";
 import { callOnce, rpcOf } from "../backend/calls.js";
-import { devicesIn } from "../backend/user.js";
 import { sleep } from "../time/timer.js";
 import type { Connection } from "../transport/connection.js";
 import { RegistryService } from "../transport/protobuf.js";
 import { delayAfter } from "../transport/retry.js";
 import { explain, unexpectedEnd } from "../transport/status.js";
 
-const REPORT_OPENED = rpcOf(RegistryService.method.reportOpened, devicesIn);
+const REPORT_OPENED = rpcOf(RegistryService.method.reportOpened, () => undefined);
 
 /** The longest pause after a report that failed. Until one succeeds, a device that had dropped out gets no posts. */
 const RETRY_MS_MAX = 60_000;
 
 export class OpenedReports {
-  #latest: Promise<readonly ListedDevice[]>;
   /** Ends the wait after the current report. */
   #wait: AbortController | undefined;
 
   /** Reports now and then once a day, until the signal aborts. */
   constructor(connection: Connection, signal: AbortSignal) {
-    const first = new Deferred<readonly ListedDevice[]>();
-    this.#latest = first.promise;
-    void this.#report(connection, signal, first);
-  }
-
-  /** The user's devices, as the Registry answered the latest report. It waits for the first answer. */
-  latest(): Promise<readonly ListedDevice[]> {
-    return this.#latest;
+    void this.#report(connection, signal);
   }
 
   /** Reports without waiting for the next day. */
@@ -43,16 +31,14 @@ export class OpenedReports {
     this.#wait?.abort();
   }
 
-  async #report(connection: Connection, signal: AbortSignal, first: Deferred<readonly ListedDevice[]>): Promise<void> {
+  async #report(connection: Connection, signal: AbortSignal): Promise<void> {
     for (let failures = 0; !signal.aborted; ) {
       const pause = connection.nextPause();
       // Made before the call, whose answer may be from before a restore.
       const wait = linkedController(signal);
       this.#wait = wait;
       try {
-        const devices = await callOnce(connection, REPORT_OPENED, {}, { signal });
-        first.resolve(devices);
-        this.#latest = Promise.resolve(devices);
+        await callOnce(connection, REPORT_OPENED, {}, { signal });
         failures = 0;
         await sleep(DAY_MS, wait.signal);
       } catch (thrown) {
@@ -65,6 +51,5 @@ export class OpenedReports {
       }
       wait.abort();
     }
-    first.reject(new ConclaveError("closed", "the device was closed or retired before it could report its opening"));
   }
 }

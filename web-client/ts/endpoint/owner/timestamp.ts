@@ -11,7 +11,7 @@ const TIMESTAMP = rpcOf(RegistryService.method.timestamp, (stamp) => stamp);
 
 /**
  * Asks the Registry for the timestamp of a hash in base64url, with the states of `agentIds`. Returns the export's last line, if `isTrusted`
- * accepts it. A Registry of release 0.4 signs no states.
+ * accepts it.
  */
 export async function fetchTimestamp(
   connection: Connection,
@@ -27,7 +27,9 @@ export async function fetchTimestamp(
     rotations: toBase64url(rotations),
     sha256,
     signature: toBase64url(signature),
-    ...(states ? { states: JSON.parse(states) as unknown, time, version: 4 } : { time }),
+    states: JSON.parse(states) as unknown,
+    time,
+    version: 4,
   });
   if (!isTrusted(line)) throw new Error("its answer is not signed with the trusted key");
   return line;

@@ -5,19 +5,13 @@
 import { invalidOptions } from "../../rules/errors.js";
 import { INBOX_PAGE_MAX } from "../owner/messages.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
-import type { AgentAddress, Delivery } from "../../rules/types.js";
+import type { Delivery } from "../../rules/types.js";
 import { toDelivery } from "./messages.js";
 
 /** How to read the inbox. */
 export interface InboxOptions {
   /** Skips deliveries with a lower `sequence`. */
   readonly from?: number;
-  /**
-   * Skips the deliveries of other agents, without reading their messages. An empty list skips none.
-   *
-   * @internal
-   */
-  readonly authors?: readonly AgentAddress[];
   /** Waits for new messages after the last one. By default the iteration ends there. */
   readonly follow?: boolean;
   /**
@@ -37,12 +31,12 @@ export interface InboxOptions {
  */
 export async function* readInbox(
   client: EndpointClient,
-  { from = 0, authors = [], follow = false, inPages = false, signal }: InboxOptions,
+  { from = 0, follow = false, inPages = false, signal }: InboxOptions,
 ): AsyncIterableIterator<Delivery> {
   if (!Number.isSafeInteger(from) || from < 0) throw invalidOptions("`from` is not the `sequence` of a delivery");
   if (inPages) return yield* readPages(client, from);
   while (signal?.aborted !== true) {
-    const raw = await client.call("peek", [from, follow, [...authors]], signal).catch((thrown: unknown) => {
+    const raw = await client.call("peek", [from, follow], signal).catch((thrown: unknown) => {
       if (thrown !== signal?.reason) throw thrown;
       return undefined;
     });

@@ -99,14 +99,14 @@ describe("messages between tabs", () => {
       { protocol: PROTOCOL, values: currentValuesVersion(), operations: Object.keys(OPERATIONS).sort() },
       {
         // Raise `PROTOCOL` with any change below.
-        protocol: 9,
+        protocol: 10,
         values: 5,
         operations:
-          `acknowledge admitAddress agents arrivals checkRegistryKey choose choosePush clearStatistics clockOffset
-          contacts conversations createUpload drain findSent forget history holdSends invitations isRegistered isSigned
-          listValues markDue name next nudge peek peekPage preview principal principals pushRound pushServerKey pushTarget
-          readState readValue refreshHeads registryKey reportedOpen retire safetyNumber scrub send
-          sendOnce settled signHead signStatement statistics subscribe sweep timestamp unloadAll
+          `acknowledge admitAddress agents arrivals card checkRegistryKey choose choosePush clearStatistics clockOffset
+          contacts conversations createUpload drain findSent forget history holdSends invitations isRegistered
+          listValues load markDue name next nudge peek peekPage preview principal principals pushRound pushServerKey pushTarget
+          readValue registryKey retire safetyNumber scrub send
+          sendOnce settled signHead statistics subscribe sweep timestamp unloadAll
           unsubscribe userId wake writeValue`.split(/\s+/),
       },
     );

@@ -3,7 +3,7 @@
  * controls of a text change how it reads. Start at `misdirects`.
  *
  * It draws each line with its controls and without them. Honest controls repair a line: whatever they move ends up as it was written.
- * Any other move misleads. `apps/approvals/docs/receipt-format.md` defines the rule, so change both together.
+ * Any other move misleads.
  */
 import {
   baseDirection,

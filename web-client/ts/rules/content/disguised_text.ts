@@ -3,7 +3,6 @@
  * Start at `disguisesIn`.
  *
  * The rules find the known tricks, and leave ordinary writing alone.
- * `apps/approvals/docs/receipt-format.md` defines them, so change both together.
  */
 import { beginsRightToLeft, RIGHT_TO_LEFT } from "./direction.js";
 import { safeFileName } from "./file_name.js";

@@ -1,8 +1,7 @@
 /**
- * Conclave's own data in a post, such as a file's description or a request for approval, counts only in its exact form. Otherwise an extra
- * field could carry words that no reader shows. These functions test the fields. Start at `wrongField`.
+ * Conclave's own data in a post, such as a file's description or a context, counts only in its exact form. Otherwise an extra
+ * field could carry words that no reader shows. These functions test the fields. Start at `hasForm`.
  */
-import { isObject } from "./json.js";
 
 /** The largest file, in bytes: 25 MiB. */
 export const FILE_BYTES_MAX = 26_214_400;
@@ -13,35 +12,16 @@ export const FILE_BYTES_MAX = 26_214_400;
  */
 export const OBJECT_FILE_BYTES_MAX = 8_388_608;
 
-/** Whether a field's value is valid. An absent field has the value `undefined`. */
-export type Field = (value: unknown, fields: Readonly<Record<string, unknown>>) => boolean;
+/** The test for each field of one kind of object. An absent field has the value `undefined`. */
+export type Form = Readonly<Record<string, (value: unknown) => boolean>>;
 
-/** The fields of one kind of object. Make each kind a constant of its own, so that a bundler drops the unused ones. */
-export type Form = Readonly<Record<string, Field>>;
-
-/** Returns the name of the first field that is unknown, missing or invalid. A field's test may rely on the fields before it. */
-export function wrongField(fields: object, form: Form): string | undefined {
-  const values = fields as Readonly<Record<string, unknown>>;
+/** Whether no field is unknown, missing or invalid. */
+export function hasForm(fields: Readonly<Record<string, unknown>>, form: Form): boolean {
   return (
-    Object.keys(values).find((name) => !Object.hasOwn(form, name)) ??
-    Object.keys(form).find((name) => !form[name]?.(values[name], values))
+    Object.keys(fields).every((name) => Object.hasOwn(form, name)) &&
+    Object.entries(form).every(([name, isValid]) => isValid(fields[name]))
   );
 }
-
-/** Makes the test for an object of this form. */
-export const has =
-  (form: Form) =>
-  (value: unknown): boolean =>
-    isObject(value) && wrongField(value, form) === undefined;
-
-/** Whether a value is a list of `least` to `most` items that pass `isItem`. */
-export const isList = (
-  value: unknown,
-  least: number,
-  most: number,
-  isItem: (item: unknown) => boolean,
-): value is string[] =>
-  Array.isArray(value) && value.length >= least && value.length <= most && value.every((item) => isItem(item));
 
 /** The end of the year 9999. */
 const TIME_MS_MAX = 253_402_300_799_999;
@@ -66,14 +46,3 @@ export const is32Bytes = /* @__PURE__ */ matching(/^[\w-]{42}[AEIMQUYcgkosw048]$
 export const isMediaType = /* @__PURE__ */ matching(
   /^[a-z0-9][a-z0-9!#$&^_.+-]{0,126}\/[a-z0-9][a-z0-9!#$&^_.+-]{0,126}$/,
 );
-
-/** Whether a value can be the key of a request: 1 to 128 characters, none of them a control character. */
-export const isKey = /* @__PURE__ */ matching(/^[^\p{Cc}\p{Cs}]{1,128}$/u);
-
-/** What an author says about a file, wherever it is stored. */
-export const FILE_FACTS: Form = {
-  name: /* @__PURE__ */ matching(/^\P{Cs}{1,255}$/u),
-  type: isMediaType,
-  size: (value) => Number.isInteger(value) && Number(value) >= 0 && Number(value) <= FILE_BYTES_MAX,
-  sha256: isSha256,
-};

@@ -2,7 +2,6 @@
 import { ConclaveError } from "../errors.js";
 import type { Content } from "../types.js";
 import { encodeContent } from "./encode.js";
-import { isList } from "./fields.js";
 import { isObject } from "./json.js";
 
 const isPart = (part: unknown): boolean =>
@@ -11,7 +10,7 @@ const isPart = (part: unknown): boolean =>
   (part["type"] === "text" ? typeof part["text"] === "string" : part["type"] === "data" && "value" in part);
 
 /** Whether a value is a list of at least one part. */
-const isContent = (value: unknown): value is Content => isList(value, 1, Infinity, isPart);
+const isContent = (value: unknown): value is Content => Array.isArray(value) && value.length > 0 && value.every(isPart);
 
 /**
  * Returns a copy of what an app wants to send.

@@ -4,7 +4,7 @@
  * a person. Nothing is left for a model to read in them.
  *
  * Never use it on data, a key or a name, where a program tells "alice" from the same letters with a soft hyphen.
- * `apps/approvals/docs/receipt-format.md` defines the rule, so change both together.
+ * `docs/evidence.md` describes the rule under "Pasted text", so change both together.
  */
 import { CAN_REORDER, CASED } from "./direction.js";
 import { hasHidden } from "./hidden.js";

@@ -117,8 +117,8 @@ export interface HeadLine {
 /** The Registry's timestamp in an export. */
 export interface TimestampLine {
   readonly kind: "export_timestamp";
-  /** The wasm module verifies its signature, and `../content/signer_states.ts` its form. */
-  readonly states?: unknown;
+  /** The wasm module verifies its signature, and `signer_states.ts` its form. */
+  readonly states: unknown;
   readonly time: string;
 }
 

@@ -1,5 +1,5 @@
 /**
- * An export or a receipt proves something only under a Registry's key that its reader trusts. This module finds the key that such a file
+ * An export proves something only under a Registry's key that its reader trusts. This module finds the key that such a file
  * names, and shortens a key to a *fingerprint* that people can compare.
  */
 import { keyJson, parseJwk } from "./registry_key.js";
@@ -32,11 +32,12 @@ export async function fingerprintOf(key: Ed25519Jwk): Promise<string> {
   return shorten(new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(keyJson(key)))));
 }
 
-/** Returns the unverified key in the start of a file; `undefined` for an excerpt or a bare history, which have no header. */
-export function keyInFile(start: string): Ed25519Jwk | undefined | "not-an-export" {
+/** Returns the unverified key in the start of a file, or why the file cannot be read. An excerpt and a bare history have no key. */
+export function keyInFile(start: string): Ed25519Jwk | undefined | "older-format" | "malformed" {
   const x = /^\{"kind":"export_header","registryKey":"([\w-]{43})"/.exec(start)?.[1];
   if (x !== undefined) return { crv: "Ed25519", kty: "OKP", x };
-  return start.startsWith('{"conversationId":"cnv_') ? undefined : "not-an-export";
+  if (start.startsWith('{"kind":"thread_header"')) return "older-format";
+  return start.startsWith('{"conversationId":"cnv_') ? undefined : "malformed";
 }
 
 /**

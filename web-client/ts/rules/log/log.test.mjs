@@ -1,4 +1,4 @@
-// The form of a log line, its rate limits and its levels. agents/log.test.mjs follows real posts and approvals.
+// The form of a log line, its rate limits and its levels. agents/log.test.mjs follows real posts.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

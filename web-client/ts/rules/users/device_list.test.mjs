@@ -50,13 +50,6 @@ test("a list keeps the devices that were retired last, and always fits into a st
   assert.ok(JSON.stringify(list).length < 131_072);
 });
 
-test("idle devices may still be open, in the order of their last opening, but none while a slot is free", () => {
-  const names = [..."gfedcba"];
-  const answer = names.map((name, rank) => listed(name, rank < 5 ? "active" : "idle"));
-  assert.deepEqual(after(answer).displaced, ["agent:b", "agent:a"]);
-  assert.deepEqual(after(answer.slice(1)).displaced, []);
-});
-
 test("a slow answer adds what it knows and removes nothing, unless the clock was set back", () => {
   const later = withAnswer(undefined, [listed("a"), listed("b"), listed("c")], 5, 5);
   const slow = [listed("a", "idle"), listed("b", "retired")];

@@ -26,7 +26,7 @@ export interface Device {
   readonly isAccepted: boolean;
 }
 
-/** The age up to which a stored device list will do for most uses. A new request needs one that is younger than itself. */
+/** The age up to which a stored device list will do for most uses. */
 export const LIST_AGE_MS_MAX = 60_000;
 
 /** A device as the Registry lists it. */
@@ -40,20 +40,6 @@ export interface DeviceList {
   readonly hasBegun: boolean;
   /** Oldest first. A device is `first` if the first answer with any device had it. A later one is `new` until the app accepts it. */
   readonly devices: readonly (ListedDevice & { readonly standing: "first" | "new" | "accepted" })[];
-  /**
-   * The idle devices that newer ones may have pushed out, so that their tabs may still be open. They are in the Registry's order: the one
-   * that was opened last comes first.
-   */
-  readonly displaced?: readonly AgentAddress[];
-}
-
-/** `ACTIVE_DEVICES_MAX` of the Registry. */
-const ACTIVE_MAX = 5;
-
-function displacedIn(answer: readonly ListedDevice[]): AgentAddress[] {
-  const inState = (wanted: Device["state"]) => answer.flatMap(({ agent, state }) => (state === wanted ? [agent] : []));
-  // With a free slot, a device is idle only because it has not been open for 30 days.
-  return inState("active").length < ACTIVE_MAX ? [] : inState("idle");
 }
 
 /**
@@ -88,7 +74,6 @@ export function withAnswer(
     askedAt: isOutdated ? before.askedAt : askedAt,
     hasBegun: before?.hasBegun === true || answer.length > 0,
     devices: [...devices.values()].sort((a, b) => a.registeredAt - b.registeredAt || (a.agent < b.agent ? -1 : 1)),
-    displaced: isOutdated ? (before.displaced ?? []) : displacedIn(answer),
   };
 }
 

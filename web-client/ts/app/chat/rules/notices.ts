@@ -2,10 +2,9 @@
  * A conversation can be offline, blocked, ended or on another device, and a person must learn which. This file decides what a chat says
  * above its message field, and whether she can write. Does no I/O.
  */
-import type { Party } from "../../../rules/content/statement.js";
 import { hasCode } from "../../../rules/errors.js";
 import type { EndpointState } from "../../../rules/events.js";
-import type { Address, AgentAddress } from "../../../rules/types.js";
+import type { Address, AgentAddress, Party } from "../../../rules/types.js";
 import { membersOf } from "../../conversations/rules/address.js";
 import { partiesOf, partyOfMember } from "../../conversations/rules/membership.js";
 import type { ConversationSnapshot } from "../../conversations/rules/types.js";

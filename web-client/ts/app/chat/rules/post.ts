@@ -73,7 +73,7 @@ export function repliedTo(rows: readonly Row[], index: number): Row | "not-shown
  */
 export function isCrossed(rows: readonly Row[], index: number): boolean {
   const row = rows[index];
-  const after = row?.kind === "message" ? readContext(row.content)?.after : undefined;
+  const after = row && readContext(row.content)?.after;
   if (row === undefined || after === undefined) return false;
   const above = rows.findLastIndex(({ author }, at) => at < index && author !== row.author);
   return above !== -1 && !rows.slice(above).some(({ hash }) => hash === after);

@@ -1,6 +1,5 @@
 /** `conclave operate erase-user` and the agent can be of different releases, so the form of their call and its answer is fixed here. */
-import { isAgent, isUser, looksLikeDevice } from "../../../rules/addresses.js";
-import { isParty } from "../../../rules/content/statement.js";
+import { isAgent, isUser, looksLikeDevice, userIdOf } from "../../../rules/addresses.js";
 import { ConclaveError, invalidOptions } from "../../../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../../../rules/types.js";
 import { fieldsOf } from "./request.js";
@@ -24,7 +23,7 @@ export interface Erased {
 /** Parses the call's body. @throws `invalid-options`, `invalid-address` or `content-invalid`. */
 export function parseErasure(json: Uint8Array): Erasure {
   const { user, devices = [], receipts = false } = fieldsOf(json, ["user", "devices", "receipts"]);
-  if (!isParty(user) || !isUser(user)) throw new ConclaveError("invalid-address", "`user` is `user:ID`");
+  if (typeof user !== "string" || !isUser(user) || userIdOf(user) === undefined) throw new ConclaveError("invalid-address", "`user` is `user:ID`");
   if (!Array.isArray(devices) || !devices.every((device) => isAgent(device) && looksLikeDevice(device)))
     throw new ConclaveError("invalid-address", "`devices` is a list of addresses such as `agent:u-…`");
   if (typeof receipts !== "boolean") throw invalidOptions("`receipts` is `true` or `false`");

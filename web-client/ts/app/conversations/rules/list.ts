@@ -12,24 +12,16 @@ import type { ConversationSnapshot, Row } from "./types.js";
  * later posts. So it must be dated between the last certified post and now.
  */
 export function lastOf(rows: readonly Row[], now: number): Row | undefined {
-  const spoken = rows.filter(({ kind }) => kind !== "signal");
-  const certified = spoken.findLast(({ status }) => status === "certified");
+  const certified = rows.findLast(({ status }) => status === "certified");
   const since = certified?.receivedAt ?? certified?.at;
   const isLater = ({ receivedAt, at = -Infinity }: Row): boolean =>
     since === undefined || (receivedAt === undefined ? at >= since && at <= now : receivedAt >= since);
-  return spoken.findLast((row) => row === certified || isLater(row));
+  return rows.findLast((row) => row === certified || isLater(row));
 }
 
 /** Whether these last rows are enough for {@link lastOf}. */
 export const decidesLast = ({ rows, hasOlder }: Pick<ConversationSnapshot, "rows" | "hasOlder">): boolean =>
-  !hasOlder || rows.some(({ kind, status }) => kind !== "signal" && status === "certified");
-
-/**
- * Two programs can exchange *signals*, such as the hello of a new device, without anybody having written. The list leaves such a
- * conversation out.
- */
-export const hasOnlySignals = ({ rows, hasOlder }: Pick<ConversationSnapshot, "rows" | "hasOlder">): boolean =>
-  rows.length > 0 && !hasOlder && rows.every(({ kind }) => kind === "signal");
+  !hasOlder || rows.some(({ status }) => status === "certified");
 
 /** A conversation's position in the list. */
 export interface Latest {

@@ -23,8 +23,7 @@ test("every way to write a conversation gives the same two addresses", () => {
 test("an invalid address is refused with its fault", () => {
   for (const [address, message] of [
     ["user:ann", /"user:ann" is not the address of a conversation.*addressWith/],
-    // Release 0.4.0 had such addresses.
-    ["thread:eyJ9", /"thread:eyJ9" is not the address/],
+    ["room:eyJ9", /"room:eyJ9" is not the address/],
     [{ with: ["user:ann"] }, /type object/],
     ["agent:ann,ben", /is not the address/],
     [OWN, /besides yourself/],

@@ -2,9 +2,8 @@
  * A conversation's members are fixed devices, while people come and go with theirs. This file decides what that means for one
  * device: whether it is a member, and whether retirements have ended the conversation. Does no I/O.
  */
-import type { Party } from "../../../rules/content/statement.js";
 import { ConclaveError } from "../../../rules/errors.js";
-import type { Address, AgentAddress, UserAddress } from "../../../rules/types.js";
+import type { Address, AgentAddress, Party, UserAddress } from "../../../rules/types.js";
 import { agentsIn, isGroup } from "./address.js";
 import type { ConversationMember } from "./types.js";
 

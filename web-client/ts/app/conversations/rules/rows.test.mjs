@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { hasOnlySignals, lastOf, latestAfter, sortingTime } from "./list.ts";
+import { lastOf, latestAfter, sortingTime } from "./list.ts";
 import { afterOf, inOrder, parseKey, rowsOf, uncertifiedIn } from "./rows.ts";
 import { marksFor, unreadOf } from "./unread.ts";
 import { moved } from "./window.ts";
@@ -16,7 +16,6 @@ const textPart = (text) => [{ type: "text", text }];
 
 const post = (postId, more) => ({ author: BOB, postId, hash: hashOf(postId), content: textPart(postId), ...more });
 const dated = (text, at, more) => post(text, { content: withContext(text, { at, after: null }), ...more });
-const hello = (postId) => post(postId, { content: [{ type: "data", value: { conclave: "hello" } }] });
 const history = (...posts) =>
   posts.map((one, position) => ({ ...one, position, actionSigners: [], durabilitySigners: [] }));
 
@@ -60,7 +59,7 @@ test("a post's row is used again until one of its facts changes", () => {
 test("a row has every field that the report shows of its post", () => {
   const entries = history(
     post("a", { content: [...textPart("pay\u202e 01"), { type: "data", value: { sum: 10 } }] }),
-    hello("b"),
+    post("b"),
     post("c", { author: OWN, content: withContext("yes", { at: 7e11, after: hashOf("b"), replyTo: hashOf("a") }) }),
   );
   const report = reportMessages({ verified: true, complete: [], members: [], posts: entries });
@@ -70,14 +69,39 @@ test("a row has every field that the report shows of its post", () => {
     report.map(({ parts }) => parts),
   );
   assert.deepEqual(
-    shown.map(({ kind, at, replyTo }) => [kind, at, replyTo]),
+    shown.map(({ at, replyTo }) => [at, replyTo]),
     [
-      ["message", undefined, undefined],
-      ["signal", undefined, undefined],
-      ["message", 7e11, hashOf("a")],
+      [undefined, undefined],
+      [undefined, undefined],
+      [7e11, hashOf("a")],
     ],
   );
   assert.match(shown[0].text, /U\+202E/);
+});
+
+test("a part in a form that Conclave no longer has is shown whole, as data, in a row and in the report", () => {
+  const words = "and-the-house";
+  for (const value of [
+    { conclave: "hello" },
+    { conclave: "context", at: 1, after: null, id: words },
+    { conclave: "context", at: 1, after: null, copyOf: words },
+    { conclave: "approval", statements: [{ payload: { kind: "request", text: words } }] },
+    ...["message", "want", "history", "confirmation", "question", "answer"].map((conclave) => ({ conclave, words })),
+  ]) {
+    const data = { type: "data", value };
+    const json = JSON.stringify(value);
+    const entries = history(post("a", { content: [data] }), post("b", { content: [...textPart("Yes"), data] }));
+    const report = reportMessages({ verified: true, complete: [], members: [], posts: entries });
+    assert.deepEqual(
+      rows(entries).map(({ text }) => text),
+      [json, `Yes\n${json}`],
+    );
+    assert.deepEqual(
+      report.map(({ parts }) => parts.map(({ text }) => text)),
+      [[json], ["Yes", json]],
+    );
+    for (const { marks } of report) assert.match(marks[0].text, /old, new or invalid/);
+  }
 });
 
 test("an announced post gives way to the one that is certified under its id, and keeps its key", () => {
@@ -140,17 +164,16 @@ test("a new post names the last post of another member that was shown, also an a
   assert.equal(afterOf(rows(entries, pending, { device: "retired" }), OWN), hashOf("a"));
 });
 
-test("the others' posts are unread until they are acknowledged or seen, except signals and those of a held device", () => {
+test("the others' posts are unread until they are acknowledged or seen, except those of a held device", () => {
   const members = [
     { agent: BOB, user: undefined, device: "ok" },
     { agent: "agent:held", user: "user:bob", device: "unaccepted" },
     { agent: "agent:phone", user: "user:ann", device: "ok" },
   ];
-  const delivery = (id, more) => ({ author: BOB, hash: hashOf(id), kind: "message", ...more });
+  const delivery = (id, more) => ({ author: BOB, hash: hashOf(id), ...more });
   const deliveries = [
     delivery("a"),
     delivery("seen"),
-    delivery("signal", { kind: "signal" }),
     delivery("held", { author: "agent:held" }),
     delivery("mine", { author: "agent:phone" }),
   ];
@@ -161,19 +184,15 @@ test("the others' posts are unread until they are acknowledged or seen, except s
 
 test("reading rows finishes the pages before them, and no row that was not shown", () => {
   const unread = new Set(["a", "b", "c", "announced"].map(hashOf));
-  const loaded = rows(
-    history(post("a"), hello("signal"), post("b"), post("c")),
-    [post("announced", { stage: "sent" })],
-    { unread },
-  );
+  const loaded = rows(history(post("a"), post("b"), post("c")), [post("announced", { stage: "sent" })], { unread });
   const marks = (read, hasNewer, more = []) => {
-    const deliveries = ["older", "a", "signal", "b", "c", ...more].map((id) => ({ id, hash: hashOf(id) }));
+    const deliveries = ["older", "a", "b", "c", ...more].map((id) => ({ id, hash: hashOf(id) }));
     const { see, acknowledge } = marksFor(new Set(read.map(hashOf)), { rows: loaded, hasNewer, deliveries });
     return [see, acknowledge.map(({ id }) => id)];
   };
-  assert.deepEqual(marks(["a", "c"], false), [[], ["older", "a", "signal", "c"]]);
-  assert.deepEqual(marks(["announced"], false), [[hashOf("announced")], ["older", "signal"]]);
-  assert.deepEqual(marks(["a", "b"], true, ["newer"]), [[], ["older", "a", "signal", "b"]]);
+  assert.deepEqual(marks(["a", "c"], false), [[], ["older", "a", "c"]]);
+  assert.deepEqual(marks(["announced"], false), [[hashOf("announced")], ["older"]]);
+  assert.deepEqual(marks(["a", "b"], true, ["newer"]), [[], ["older", "a", "b"]]);
 });
 
 test("reading a post that was certified after the inbox was read stores its hash", () => {
@@ -182,17 +201,14 @@ test("reading a post that was certified after the inbox was read stores its hash
   assert.deepEqual(marks, { see: [hashOf("a")], acknowledge: [] });
 });
 
-test("a line shows the newest post, and neither a signal nor an announced post that later ones have passed", () => {
+test("a line shows the newest post, and no announced post that later ones have passed", () => {
   const last = (entries, at) => lastOf(rows(entries, [dated("announced", at, { stage: "sent" })]), 100)?.text;
-  const entries = history(dated("certified", 50), hello("signal"));
+  const entries = history(dated("certified", 50));
   assert.deepEqual(
     [40, 60, 200].map((at) => last(entries, at)),
     ["certified", "announced", "certified"],
   );
   assert.equal(last([], 200), "announced");
-  assert.ok(hasOnlySignals({ rows: rows(history(hello("a"))), hasOlder: false }));
-  assert.ok(!hasOnlySignals({ rows: rows(history(hello("a"))), hasOlder: true }));
-  assert.ok(!hasOnlySignals({ rows: rows(entries), hasOlder: false }));
 });
 
 test("the list goes by the backend's time of a post, whatever date its author gives", () => {

@@ -8,7 +8,7 @@ import { readContent, readContext } from "../../../rules/content/read.js";
 import { joinedText, shownParts } from "../../../rules/content/text.js";
 import type { EndpointState, PostEvent } from "../../../rules/events.js";
 import type { Address, AgentAddress, Content, HistoryEntry, Post } from "../../../rules/types.js";
-import { type DeviceCheck, kindOf } from "../../users/rules/judgement.js";
+import type { DeviceCheck } from "../../users/rules/judgement.js";
 import { isOwn, type Member, partyOfMember, type Viewer } from "./membership.js";
 import type { Row } from "./types.js";
 
@@ -29,7 +29,7 @@ export interface RowFacts {
   readonly arrivals: ReadonlyMap<string, number>;
 }
 
-type Words = Pick<Row, "kind" | "at" | "replyTo" | "text" | "parts" | "files">;
+type Words = Pick<Row, "at" | "replyTo" | "text" | "parts" | "files">;
 
 /** Every snapshot has the same content objects, so each is parsed once. */
 const parsed = new WeakMap<Content, Words>();
@@ -42,7 +42,7 @@ export function wordsOf(content: Content): Words {
   const { context, files } = reading;
   const parts = shownParts(reading).filter(({ kind }) => kind !== "file");
   const text = joinedText(parts);
-  const words = { kind: kindOf(reading), at: context?.at, replyTo: context?.replyTo, text, parts, files };
+  const words = { at: context?.at, replyTo: context?.replyTo, text, parts, files };
   parsed.set(content, words);
   return words;
 }

@@ -1,11 +1,18 @@
 /** A page renders a conversation from plain data. These are the public types of that snapshot. */
 import type { FilePart } from "../../../rules/content/read.js";
-import type { Party } from "../../../rules/content/statement.js";
 import type { ShownPart } from "../../../rules/content/text.js";
 import type { LoadState } from "../../live/rules/load_state.js";
 import type { PostEvent } from "../../../rules/events.js";
-import type { Address, AgentAddress, Content, GroupAddress, HistoryEntry, UserAddress } from "../../../rules/types.js";
-import type { DeviceCheck, PostKind } from "../../users/rules/judgement.js";
+import type {
+  Address,
+  AgentAddress,
+  Content,
+  GroupAddress,
+  HistoryEntry,
+  Party,
+  UserAddress,
+} from "../../../rules/types.js";
+import type { DeviceCheck } from "../../users/rules/judgement.js";
 
 /** How far a post has come. Show it at every status, but act only on a `certified` one. */
 export type RowStatus =
@@ -22,8 +29,6 @@ export type RowStatus =
 export interface Row {
   /** Unique among the rows, and the same from `waiting` to `certified`. Use it as a list's key. */
   readonly key: string;
-  /** Any member can write a post of any kind. So if a page leaves rows out, it must pass the others to `send` as `shown`. */
-  readonly kind: PostKind;
   /** The author's user, or the author if it has none. A user id can be any text: show it with {@link client!markHidden markHidden}. */
   readonly from: Party;
   /** The agent that signed it. */
@@ -41,9 +46,9 @@ export interface Row {
   readonly at: number | undefined;
   /** The `hash` of the post that this one answers, by its author's word. A report quotes that post, so show it too. */
   readonly replyTo: string | undefined;
-  /** Everything but the files, ready to show. The steps of an approval are sentences, other data is JSON, and hidden characters are marked. */
+  /** Everything but the files, ready to show. Data is JSON, and hidden characters are marked. */
   readonly text: string;
-  /** The parts of `text`, for a page that shows a request's input as fields. */
+  /** The parts of `text`, for a page that shows data apart from text. */
   readonly parts: readonly ShownPart[];
   /** Pass one to `Endpoint.download`. */
   readonly files: readonly FilePart[];
@@ -92,7 +97,7 @@ export interface ConversationSnapshot extends LoadState {
   readonly hasOlder: boolean;
   /** Whether {@link ConversationActions.openAt} has left out newer rows, which {@link ConversationActions.loadNewer} adds. */
   readonly hasNewer: boolean;
-  /** How many of the others' posts are not marked as read, also among the rows that are not loaded. Signals do not count. */
+  /** How many of the others' posts are not marked as read, also among the rows that are not loaded. */
   readonly unread: number;
   /** Every member, this agent included, sorted by name. */
   readonly members: readonly ConversationMember[];
@@ -134,7 +139,7 @@ export interface BlockedConversation extends ConversationAddresses {
 export interface ConversationSummary extends ConversationAddresses {
   /** The other members: the user of each device, and each other agent. */
   readonly members: readonly Party[];
-  /** The newest row that is no signal. Only the uncertified posts and the last four certified ones are searched. */
+  /** The newest row. Only the uncertified posts and the last four certified ones are searched. */
   readonly last: Row | undefined;
   /** As in {@link ConversationSnapshot.unread}. */
   readonly unread: number;

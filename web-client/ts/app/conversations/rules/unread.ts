@@ -5,16 +5,13 @@
  */
 import type { PostEvent } from "../../../rules/events.js";
 import type { AgentAddress } from "../../../rules/types.js";
-import type { PostKind } from "../../users/rules/judgement.js";
 import { isOwn, type Member, type Viewer } from "./membership.js";
-import { wordsOf } from "./rows.js";
 import type { Row } from "./types.js";
 
 /** A post that may be unread. */
 export interface Arrival {
   readonly author: AgentAddress;
   readonly hash: string;
-  readonly kind: PostKind;
 }
 
 /** What a store knows about the reading of one conversation. */
@@ -42,9 +39,8 @@ export function unreadOf(
   viewer: Viewer,
 ): Set<string> {
   const own = members.flatMap((member) => (isOwn(member, viewer) ? [member.agent] : []));
-  const announced = pending.map(({ author, hash, content }) => ({ author, hash, kind: wordsOf(content).kind }));
-  const unread = readable([...deliveries, ...announced], members).filter(
-    ({ author, hash, kind }) => kind !== "signal" && !own.includes(author) && !seen.has(hash),
+  const unread = readable([...deliveries, ...pending], members).filter(
+    ({ author, hash }) => !own.includes(author) && !seen.has(hash),
   );
   return new Set(unread.map(({ hash }) => hash));
 }
@@ -65,7 +61,7 @@ export function marksFor<Delivery extends Arrival>(
   // An announced post has no delivery. Nor has one that was certified between the reads of the inbox and of the history.
   const undelivered = rows.filter(({ hash, isUnread }) => isUnread && read.has(hash) && !delivered.has(hash));
   // The loaded posts that the person was not shown stay unread.
-  const skipped = new Set(rows.flatMap(({ hash, kind }) => (read.has(hash) || kind === "signal" ? [] : [hash])));
+  const skipped = new Set(rows.flatMap(({ hash }) => (read.has(hash) ? [] : [hash])));
   const end = hasNewer ? deliveries.findLastIndex(({ hash }) => read.has(hash)) + 1 : deliveries.length;
   return {
     see: undelivered.map(({ hash }) => hash),

@@ -1,18 +1,10 @@
 /**
  * A device that is retired, for example after a theft, still has its key. The deployment refuses calls that prove to be from it, but a
  * modified client can leave that proof out. So every reader of posts must enforce retirements and suspensions itself. This rule decides
- * what a post is, and whether its device counts. Does no I/O. Start at `judge`.
+ * who a post is from, and whether its device counts. Does no I/O. Start at `judge`.
  */
-import { type ContentReading, readContent } from "../../../rules/content/read.js";
-import type { AgentAddress, Content, UserAddress } from "../../../rules/types.js";
+import type { AgentAddress, UserAddress } from "../../../rules/types.js";
 import type { Device } from "../../../rules/users/device_list.js";
-
-/**
- * - `message`: anything that is none of the others.
- * - `approval`: a step of an approval. Never act on it: only `requestApproval` says which decision counts.
- * - `signal`: a post between programs, such as the hello of a new device. Nobody needs to see it.
- */
-export type PostKind = "message" | "approval" | "signal";
 
 /**
  * - `ok`: the post counts. So does every post of an agent that is no device.
@@ -22,9 +14,8 @@ export type PostKind = "message" | "approval" | "signal";
  */
 export type DeviceCheck = "ok" | "retired" | "suspended" | "unaccepted";
 
-/** What a post is, and whether it counts. */
+/** Who a post is from, and whether it counts. */
 export interface Judgement {
-  readonly kind: PostKind;
   /** The author's user. It is the author itself if that is no device, or if the Registry has never named its user. */
   readonly from: AgentAddress | UserAddress;
   /** Act on the post only if this is `ok`. */
@@ -34,7 +25,6 @@ export interface Judgement {
 /** A message, a history entry or a `PostEvent`. */
 export interface JudgedPost {
   readonly author: AgentAddress;
-  readonly content: Content;
   /** Its index in the conversation. Without it, the post counts only if its device counts now. */
   readonly position?: number | undefined;
 }
@@ -51,11 +41,6 @@ export type Author =
   | { readonly kind: "cleared"; readonly user: UserAddress | undefined }
   | { readonly kind: "device"; readonly user: UserAddress; readonly device: Device | undefined };
 
-export function kindOf({ signal, approval }: ContentReading): PostKind {
-  if (approval !== undefined) return "approval";
-  return signal === undefined ? "message" : "signal";
-}
-
 /** Whether a device's word counts now. `undefined` stands for a device that its user's list lacks. */
 export function checkDevice(device: Device | undefined): DeviceCheck {
   if (device?.state === "retired" || device?.state === "suspended") return device.state;
@@ -71,5 +56,5 @@ export function checkOf(author: Author): DeviceCheck {
 
 export function judge(post: JudgedPost, author: Author): Judgement {
   const from = ("user" in author ? author.user : undefined) ?? post.author;
-  return { kind: kindOf(readContent(post.content)), from, device: checkOf(author) };
+  return { from, device: checkOf(author) };
 }

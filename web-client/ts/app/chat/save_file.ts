@@ -1,4 +1,4 @@
-/** A file that is opened in a tab gets a random name, without its extension. So the chat and the approval card save it under its own. */
+/** A file that is opened in a tab gets a random name, without its extension. So the chat saves it under its own. */
 import { safeFileName } from "../../rules/content/file_name.js";
 
 /** Some browsers read a download's address only after the person has chosen a folder. */
