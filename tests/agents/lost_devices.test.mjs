@@ -23,7 +23,7 @@ const device = async (user, browser, options) =>
   open({ credential: await loginOf(user), storageName: `${user} ${browser}`, ...options });
 const program = (name, options) => open({ name, credential: PROGRAM_KEY, ...options });
 const checkOf = async (reader, { address: author }, options) =>
-  (await judgePost(reader, author, { author, content: [] }, options)).device;
+  (await judgePost(reader, author, { author }, options)).device;
 
 test("devices that are younger than a restored backup get posts again, whether they were open or closed", async () => {
   await using shop = await program("shop");

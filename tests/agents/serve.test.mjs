@@ -208,6 +208,6 @@ test("a device that was seen retired stays so after the backend is restored from
   assert.deepEqual(await states(), ["active", "retired"]);
   await operate(machine.url, "restore", machine.file("backup"), "--yes");
   assert.deepEqual(await states(), ["active", "retired"]);
-  const judgement = await judgePost(keeper, stolen.address, { author: stolen.address, content: [] });
+  const judgement = await judgePost(keeper, stolen.address, { author: stolen.address });
   assert.deepEqual(judgement, { from: phone.user, device: "retired" });
 });

@@ -38,7 +38,7 @@ const device = (user, browser, options) => open(user, { storageName: `${user} ${
 const program = (name, options) =>
   Endpoint.open({ url: machine.url, name, credential: PROGRAM_KEY, store: ":memory:", ...options });
 const checkOf = async (reader, { address: author }, position, options) =>
-  (await judgePost(reader, author, { author, content: [], position }, options)).device;
+  (await judgePost(reader, author, { author, position }, options)).device;
 const states = (devices) => Object.fromEntries(devices.map(({ agent, state }) => [agent, state]));
 
 /** A `fetch` that counts lookups of users, and lets a test answer a call in the deployment's place. */

@@ -33,4 +33,3 @@ export type { LoadState } from "./app/live/rules/load_state.js";
 export type { Party } from "./rules/types.js";
 export type { Device } from "./rules/users/device_list.js";
 export type { DeviceCheck, JudgedPost, Judgement } from "./app/users/rules/judgement.js";
-export type { Disguise } from "./rules/content/disguised_text.js";

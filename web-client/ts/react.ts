@@ -9,7 +9,6 @@ export { Chat, type ChatProps } from "./app/chat/chat.js";
 export { ConversationList, type ConversationListProps } from "./app/chat/conversation_list.js";
 export type { ChatAppearance } from "./app/chat/presenter.js";
 export type { ChatWords } from "./app/chat/words.js";
-export type { Disguise } from "./rules/content/disguised_text.js";
 export { ConclaveError } from "./rules/errors.js";
 export type * from "./app/conversations/rules/types.js";
 export type { LoadState } from "./app/live/rules/load_state.js";

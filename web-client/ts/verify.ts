@@ -4,7 +4,7 @@
  *
  * @module verify
  */
-export { checkExport, EXIT_BY_VERDICT, exitStatusOf } from "./app/evidence/check.js";
+export { checkExport, EXIT_BY_VERDICT } from "./app/evidence/check.js";
 export type { ReportedFile, SuppliedFile } from "./app/evidence/files.js";
 export type { Finding } from "./app/evidence/findings.js";
 export type { Mark, ReportedMessage } from "./app/evidence/messages.js";

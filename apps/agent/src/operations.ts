@@ -50,7 +50,7 @@ export async function invitations(endpoint: Endpoint) {
   for (const { address, from, isWaiting, preview } of await endpoint.invitations()) {
     if (!isWaiting) continue;
     const content = (await preview().catch((error) => logFailure("debug", "previewing an invitation", error))) ?? [];
-    const { device } = await judgePost(endpoint, address, { author: from, content });
+    const { device } = await judgePost(endpoint, address, { author: from });
     listed.push({ address, from, ...(device !== "ok" && { retired: true }), preview: contentView(content) });
   }
   return listed;

@@ -2,7 +2,7 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { checkExport, ConclaveError, exitStatusOf, isKeyText, markedJson, reportText } from "#client/verify";
+import { checkExport, ConclaveError, EXIT_BY_VERDICT, isKeyText, markedJson, reportText } from "#client/verify";
 import { defineCommand } from "../shared/command_line.mjs";
 import { Failure, UsageFailure } from "../shared/failure.mjs";
 
@@ -28,7 +28,7 @@ export const main = defineCommand(
     const [evidence, ...files] = await Promise.all([file, ...attached].map(openFile));
     const report = await checkExport(evidence, { key, files }).catch(asUsage);
     console.log(options.json ? markedJson(report, 2) : reportText(report));
-    return exitStatusOf(report);
+    return EXIT_BY_VERDICT[report.verdict];
   },
 );
 

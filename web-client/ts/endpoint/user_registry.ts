@@ -6,16 +6,29 @@
  */
 import { idOf, isUser, looksLikeDevice } from "../rules/addresses.js";
 import { callOnce, rpcOf } from "./backend/calls.js";
-import { devicesIn } from "./backend/user.js";
 import type { EndpointClient } from "./tabs/endpoint_client.js";
 import type { Connection } from "./transport/connection.js";
-import { RegistryService } from "./transport/protobuf.js";
+import { Device_State, RegistryService, type User } from "./transport/protobuf.js";
 import { credentialCodeOf } from "./transport/retry.js";
 import { explain, unexpectedEnd } from "./transport/status.js";
-import { textOf } from "./transport/wire.js";
+import { nameOf, safeNumber, textOf } from "./transport/wire.js";
 import { ConclaveError, hasCode } from "../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../rules/types.js";
 import type { ListedDevice } from "../rules/users/device_list.js";
+
+function devicesIn({ devices }: User): ListedDevice[] {
+  return devices.map(({ agentName, state, registeredMs, openedMs, retiredMs }) => {
+    const name = nameOf(Device_State, state);
+    return {
+      agent: `agent:${agentName}` as const,
+      // A state of a later release must not make a device a receiver.
+      state: typeof name === "number" || name === "unspecified" ? "idle" : name,
+      registeredAt: safeNumber(registeredMs),
+      ...(openedMs > 0n && { openedAt: safeNumber(openedMs) }),
+      ...(retiredMs > 0n && { retiredAt: safeNumber(retiredMs) }),
+    };
+  });
+}
 
 const LOOKUP_USER = rpcOf(RegistryService.method.lookupUser, (user) => ({
   userId: user.userId,
@@ -36,8 +49,8 @@ export interface UserAnswer {
   readonly devices: readonly ListedDevice[];
 }
 
-const nameOf = (agent: string): string => agent.slice("agent:".length);
-const byName = (agent: string) => ({ case: "agentName", value: nameOf(agent) }) as const;
+const agentNameOf = (agent: string): string => agent.slice("agent:".length);
+const byName = (agent: string) => ({ case: "agentName", value: agentNameOf(agent) }) as const;
 
 /** Its methods throw {@link ConclaveError}. */
 export class UserRegistry {
@@ -105,7 +118,7 @@ export class UserRegistry {
 
   /** Ends a device of this endpoint's user. It can also throw the signal's reason. */
   async retire(agent: AgentAddress, signal: AbortSignal | undefined): Promise<void> {
-    await callOnce(this.#connection, RETIRE_DEVICE, { agentName: nameOf(agent) }, { signal }).catch(
+    await callOnce(this.#connection, RETIRE_DEVICE, { agentName: agentNameOf(agent) }, { signal }).catch(
       (thrown: unknown) => {
         signal?.throwIfAborted();
         const { code, isFromServer } = unexpectedEnd(thrown);

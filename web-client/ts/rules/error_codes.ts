@@ -125,7 +125,7 @@ export type ErrorCode =
    */
   | "deadline-exceeded"
   /**
-   * A limit is reached: on calls, registrations, uploads of the last day, open requests of one causer or for one addressee, or the
+   * A limit is reached: on calls, registrations, uploads of the last day, or the
    * deployment's room for files or push subscriptions. Retryable: wait as the message says, or ask the operator to raise the limit.
    */
   | "resource-exhausted"

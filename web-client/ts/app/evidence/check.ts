@@ -19,11 +19,6 @@ export const EXIT_BY_VERDICT: Readonly<Record<Report["verdict"], number>> = {
   partial: 5,
 };
 
-/** The exit status of a command for a report. */
-export function exitStatusOf({ verdict }: Report): number {
-  return EXIT_BY_VERDICT[verdict];
-}
-
 /**
  * Verifies a file, and says what it proves and what it does not. Unlike `verify`, it takes excerpts, and first undoes harmless damage
  * such as changed line ends.

@@ -29,7 +29,7 @@ export function namesText(
 }
 
 /** Gives names that a reader easily confuses the same form. A name has only `a` to `z`, digits and hyphens; a user id has capitals too. */
-export function shapeOf(name: string): string {
+function shapeOf(name: string): string {
   return name
     .toLowerCase()
     .replaceAll("-", "")

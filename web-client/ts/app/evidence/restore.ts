@@ -23,7 +23,7 @@ const startsWith = (bytes: Uint8Array, mark: readonly number[]): boolean =>
 const isBlank = (byte: number | undefined): boolean => byte === 0x20 || byte === 0x09;
 
 /** Takes a file in chunks, and returns the restored file in chunks. */
-export class Restorer {
+class Restorer {
   readonly repairs = new Set<Repair>();
   /** Set if the file is UTF-16, as Windows PowerShell writes it. */
   readonly #decoder: InstanceType<typeof TextDecoder> | undefined;

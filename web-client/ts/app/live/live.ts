@@ -31,15 +31,11 @@ const results = /* @__PURE__ */ new WeakMap<object, object>();
 
 /** The field by which an item of a list is found again after it has moved. */
 function identityOf(item: unknown): unknown {
-  const { key, address, id } = Object(item) as Fields;
-  return id ?? key ?? address;
+  const { key, address } = Object(item) as Fields;
+  return key ?? address;
 }
 
-/**
- * Returns a value equal to `next`, in which every unchanged array and plain object is the one from `previous`.
- *
- * @internal
- */
+/** Returns a value equal to `next`, in which every unchanged array and plain object is the one from `previous`. */
 export function keepUnchanged<T>(previous: unknown, next: T): T {
   if (previous === next || typeof next !== "object" || next === null) return next;
   if (Array.isArray(previous) && Array.isArray(next)) return keepItems(previous, next) as T;
@@ -80,24 +76,18 @@ export interface LiveSource<T> {
   readonly initial: T;
   /** What stays if the endpoint fails to open after early reads. By default `initial`. */
   readonly empty?: T;
-  /** The further fields that a failure sets, such as another flag that says "wait". */
-  readonly whenFailed?: Partial<T> | undefined;
   /** Makes the next snapshot. */
   read(): Promise<T>;
   /** Runs when the first subscriber comes. Returns what to run when the last one leaves. */
   watch(refresh: () => void): () => void;
 }
 
-/**
- * Returns `snapshot` with an error. An equal error keeps its identity, so that a repeated failure renders nothing.
- *
- * @internal
- */
-export function withError<T extends LoadState>(snapshot: T, thrown: unknown, whenFailed?: Partial<T>): T {
+/** Returns `snapshot` with an error. An equal error keeps its identity, so that a repeated failure renders nothing. */
+export function withError<T extends LoadState>(snapshot: T, thrown: unknown): T {
   const error =
     thrown instanceof ConclaveError ? thrown : new ConclaveError("internal", describeError(thrown), { cause: thrown });
   const isSame = snapshot.error?.code === error.code && snapshot.error.message === error.message;
-  return { ...snapshot, ...whenFailed, isLoading: false, error: isSame ? snapshot.error : error };
+  return { ...snapshot, isLoading: false, error: isSame ? snapshot.error : error };
 }
 
 /**
@@ -203,9 +193,9 @@ export class LiveValue<T extends LoadState> implements Live<T> {
     // The app has closed the endpoint, which is no failure of a value that was read.
     if (this.#failure === undefined && hasCode(thrown, "closed") && !this.#value.isLoading && !isRefused) return;
     const before = this.#value.error;
-    const { initial, empty = initial, whenFailed } = this.#source;
+    const { initial, empty = initial } = this.#source;
     const kept = isRefused ? { ...empty, error: before } : this.#value;
-    const { error } = this.set(withError(kept, this.#failure ?? thrown, whenFailed));
+    const { error } = this.set(withError(kept, this.#failure ?? thrown));
     // A page may show no error. The others are the app's doing, or are in the log already.
     if (error !== before && error !== this.#failure && hasCode(error, "internal", "corrupt", "persistence-failed"))
       this.#endpoint.log.failed("refreshing a snapshot", error);

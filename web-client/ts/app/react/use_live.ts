@@ -11,13 +11,13 @@ const subscribeToNothing = () => () => undefined;
 
 /**
  * Returns the latest snapshot of a live value, for a hook of your own. On a server or without a value, it returns `initial`. If the
- * provider's endpoint has failed, it returns `initial` with that `error`, and with the fields of `whenFailed`.
+ * provider's endpoint has failed, it returns `initial` with that `error`.
  *
- * Keep the identity of all arguments between renders.
+ * Keep the identity of both arguments between renders.
  */
-export function useLive<T extends LoadState>(live: Live<T> | undefined, initial: T, whenFailed?: Partial<T>): T {
+export function useLive<T extends LoadState>(live: Live<T> | undefined, initial: T): T {
   const [failure] = useSession(({ status, error }) => (status === "failed" ? error : undefined));
-  const failed = useMemo(() => failure && withError(initial, failure, whenFailed), [failure, initial, whenFailed]);
+  const failed = useMemo(() => failure && withError(initial, failure), [failure, initial]);
   const snapshot = useSyncExternalStore(
     live?.subscribe ?? subscribeToNothing,
     live?.get ?? (() => initial),

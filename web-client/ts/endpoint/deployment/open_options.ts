@@ -54,13 +54,13 @@ export interface EndpointOptions extends InvitationOptions {
    * Opens a snapshot of an existing store, for a person who has signed out, or whose device is retired or suspended. Pass `user` or
    * `name`. **No login is checked,** so offer it only where everybody who uses this browser may read that user's history.
    *
-   * Conversations, approvals, receipts and kept files can be read, and `export` writes a bare history. The endpoint is offline,
+   * Conversations and kept files can be read, and `export` writes a bare history. The endpoint is offline,
    * signs nothing and leaves the store unchanged: such calls fail with `permission-denied`, and lookups with `network-unavailable`.
    * The whole store is copied into memory, without its files. Opening fails with `not-found` if there is no store.
    */
   readonly readOnly?: boolean;
   /**
-   * With `"ask"`, views and approvals leave out a user's later devices until `acceptDevice` of `@conclave/client/app` is
+   * With `"ask"`, views leave out a user's later devices until `acceptDevice` of `@conclave/client/app` is
    * called. The default is `"accept"`.
    *
    * The first devices that this store finds for a user are always trusted, whenever they were registered.

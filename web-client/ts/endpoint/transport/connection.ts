@@ -142,11 +142,6 @@ export class Connection {
     this.#shared.credential.treatAsLogin();
   }
 
-  /** The credential's current token, if there is a credential. */
-  token(): Promise<string | undefined> {
-    return this.#shared.credential.token();
-  }
-
   /** How this connection sends HTTP requests. */
   get http(): HttpSettings {
     return this.#http;

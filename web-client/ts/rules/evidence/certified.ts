@@ -153,7 +153,7 @@ export function addressOf(members: Members, agentId: string): AgentAddress {
 }
 
 /** Returns the signer of each message. */
-export function signersOf(messages: readonly GeneralJws[], members: Members): readonly SignerEntry[] {
+function signersOf(messages: readonly GeneralJws[], members: Members): readonly SignerEntry[] {
   return messages.map((message) => {
     const { senderAgentId } = payloadOf(message) as { readonly senderAgentId: string };
     const signature = message.signatures[0].signature;

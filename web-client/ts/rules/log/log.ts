@@ -105,7 +105,7 @@ export class Log {
     this.forward({ level, line: `${this.#prefix} ${text}` });
   }
 
-  /** @internal Passes on a finished line, such as one from a worker. Never throws. */
+  /** Passes on a finished line, such as one from a worker. Never throws. */
   forward({ level, line }: Omit<LogRecord, "kind">): void {
     for (const logger of this.#loggers()) {
       try {

@@ -5,7 +5,7 @@
  * nothing.
  *
  * Each call gets one line: a fixed message, and then `name=value` pairs with ids and reasons. A line has no content of a post, no
- * private key, no topic's secret and no token. The ids include users' addresses. A package on top adds its own ids.
+ * private key, no topic's secret and no token. The ids include users' addresses.
  *
  * @example
  * ```ts

@@ -25,14 +25,4 @@ export class KeyedQueue<Name> {
     this.#waiting.set(name, waiting);
     return waiting as Promise<T>;
   }
-
-  /** Resolves when no name has a job. */
-  async idle(): Promise<void> {
-    while (this.#last.size > 0) await Promise.all(this.#last.values());
-  }
-
-  /** Resolves when the jobs that these names have now are over. */
-  async drained(names: readonly Name[]): Promise<void> {
-    for (const name of names) await this.#last.get(name);
-  }
 }

@@ -5,13 +5,6 @@ export const HOUR_MS = 3_600_000;
 /** One day. */
 export const DAY_MS = 86_400_000;
 
-/** Later than any time that a post can name. */
-export const END_OF_TIME = 999_999_999_999_999;
-
-/** A text that sorts as the time does. */
-export const sortable = (time: number): string =>
-  String(Math.min(Math.max(Math.floor(time), 0), END_OF_TIME)).padStart(15, "0");
-
 /** The first and the longest wait. */
 export interface Backoff {
   readonly first: number;

@@ -23,7 +23,8 @@ export interface Erased {
 /** Parses the call's body. @throws `invalid-options`, `invalid-address` or `content-invalid`. */
 export function parseErasure(json: Uint8Array): Erasure {
   const { user, devices = [], receipts = false } = fieldsOf(json, ["user", "devices", "receipts"]);
-  if (typeof user !== "string" || !isUser(user) || userIdOf(user) === undefined) throw new ConclaveError("invalid-address", "`user` is `user:ID`");
+  if (typeof user !== "string" || !isUser(user) || userIdOf(user) === undefined)
+    throw new ConclaveError("invalid-address", "`user` is `user:ID`");
   if (!Array.isArray(devices) || !devices.every((device) => isAgent(device) && looksLikeDevice(device)))
     throw new ConclaveError("invalid-address", "`devices` is a list of addresses such as `agent:u-…`");
   if (typeof receipts !== "boolean") throw invalidOptions("`receipts` is `true` or `false`");
