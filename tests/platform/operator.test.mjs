@@ -152,7 +152,7 @@ describe("the operator's commands", () => {
       [["status", "--url", "http://127.0.0.1:2"], 1, /cannot reach/],
       [["suspend-caller", "alice"], 1, /a caller is api_key:/],
       [["suspend-name", "user:alice"], 2, /is a user/],
-      [["devices", "agent:shop"], 2, /is an agent/],
+      [["devices", "agent:assistant"], 2, /is an agent/],
       [["devices", `user:~${"a".repeat(43)}`], 1, /is the hash of an id/],
       [["verify", root], 1, /has no manifest.json/],
     ]) {
@@ -173,7 +173,7 @@ test("xtask starts the command line, whose help and docs list every command", ()
 
 test("the status shows a boundary that no object could tell as unknown, not as zero", async () => {
   const report = async (closedBoundary) => {
-    const deployment = { call: async () => ({ error: null, objects: [], closedBoundary }) };
+    const deployment = { call: async () => ({ error: null, objects: [], settings: [], closedBoundary }) };
     return (await COMMANDS.status.run({ deployment })).text;
   };
   assert.match(await report(null), /Closed boundary +unknown/);

@@ -100,7 +100,7 @@ test("the shortest pause is that of the largest shard, and the longest that of a
 
 test("after an abort that broke off, status says so, and a new reshard asks first", async () => {
   const objects = [{ name: "shard-0", state: "serving", bytes: 1_000, error: null, isAbortingReshard: true }];
-  const found = { shards: 1, shardCapacityBytes: 1 << 20, error: null, objects };
+  const found = { shards: 1, shardCapacityBytes: 1 << 20, error: null, objects, settings: [] };
   const deployment = { call: async (command) => (command === "status" ? found : assert.fail(command)) };
   assert.match(
     (await status({ deployment })).json.warnings.join(),
@@ -112,7 +112,7 @@ test("after an abort that broke off, status says so, and a new reshard asks firs
 
 test("status says that a full shard refuses envelopes", async () => {
   const objects = [{ name: "shard-0", state: "serving", bytes: 1 << 20, error: null }];
-  const found = { shards: 1, shardCapacityBytes: 1 << 20, error: null, objects };
+  const found = { shards: 1, shardCapacityBytes: 1 << 20, error: null, objects, settings: [] };
   const { json } = await status({ deployment: { call: async () => found } });
   assert.deepEqual(json.warnings, ["shard-0 has used all of its 1.0 MiB, and refuses new envelopes"]);
 });

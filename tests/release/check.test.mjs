@@ -9,25 +9,24 @@ import { pipeline } from "node:stream";
 import { after, before, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { listen } from "../support/listen.mjs";
-import { RELEASE, UserMachine, finished, pressCtrlC } from "../support/release.mjs";
+import { UserMachine, finished, pressCtrlC } from "../support/release.mjs";
 
 const USER = "dana@example.org";
 const COOKIE = { CONCLAVE_COOKIE: `stand-in-user=${USER}` };
-const SHOP = ["--agent", "shop", "--ask", "/api/orders?id={key}"];
+const AGENT = ["--agent", "assistant"];
 const API_KEY = "k".repeat(32);
 const OPERATOR_TOKEN = "o".repeat(32);
+const OPERATOR = { CONCLAVE_OPERATOR_TOKEN: OPERATOR_TOKEN };
 
-/** The starter's Worker, with routes that break its bucket and its webhooks, and one that reads a request. */
+/** The starter's Worker, with routes that break its bucket and its webhooks. */
 const BREAKABLE = `
-import app, { Shop as Plain } from "./index.ts";
+import app, { Assistant as Plain } from "./index.ts";
 export * from "./index.ts";
 let losesWebhooks = false;
-export class Shop extends Plain {
+export class Assistant extends Plain {
   conclaveWebhook(request) { return losesWebhooks ? 204 : super.conclaveWebhook(request); }
-  async outcome(key) { return (await this.findApproval(key)).result?.outcome ?? "open"; }
 }
 const ROUTES = {
-  "/api/outcome": (env, key) => env.Shop.getByName("shop").outcome(key),
   "/api/lose-webhooks": () => (losesWebhooks = true),
   "/api/lose-bucket": (env) => {
     Object.getPrototypeOf(env.ConclaveArchive).put = async () => {
@@ -38,8 +37,8 @@ const ROUTES = {
 };
 export default {
   async fetch(request, env, ctx) {
-    const { pathname, search } = new URL(request.url);
-    return pathname in ROUTES ? Response.json(await ROUTES[pathname](env, search.slice(1))) : app.fetch(request, env, ctx);
+    const { pathname } = new URL(request.url);
+    return pathname in ROUTES ? Response.json(await ROUTES[pathname](env)) : app.fetch(request, env, ctx);
   },
 };`;
 
@@ -47,12 +46,7 @@ const user = new UserMachine();
 let testing;
 
 before(async () => {
-  await user
-    .unpack("conclave", "@conclave/client", "@conclave/approvals")
-    .run(0, "init", "app", "--template", "approvals", "--from", RELEASE, "--no-install");
-  user.link("wrangler");
-  fs.renameSync(user.file("node_modules"), user.file("app/node_modules"));
-  user.folder = user.file("app");
+  await user.initStarter();
   testing = await import(pathToFileURL(user.file("node_modules/conclave/testing/index.mjs")).href);
 });
 after(() => user.stop());
@@ -75,7 +69,7 @@ async function check(code, variables, ...words) {
   return { ...report, verdicts, output };
 }
 
-const STEPS = ["reach", "publish", "stream", "socket", "post", "file", "approval", "webhook", "agent"];
+const STEPS = ["reach", "publish", "stream", "socket", "agent", "post", "file", "webhook"];
 
 /** Asserts the verdicts in the order of the steps. The remaining steps must be skipped. */
 function assertVerdicts({ verdicts, output }, ...expected) {
@@ -112,19 +106,14 @@ describe("conclave check, on the starter app", () => {
     const main =
       '"main": "worker/breakable.js", "r2_buckets": [{ "binding": "ConclaveArchive", "bucket_name": "files" }]';
     user.write("wrangler.jsonc", user.read("wrangler.jsonc").replace('"main": "worker/index.ts"', main));
-    app = await testing.startApp({ config: user.file("wrangler.jsonc") });
+    app = await testing.startApp({ config: user.file("wrangler.jsonc"), vars: OPERATOR });
   });
   after(() => app?.stop());
 
-  test("passes every step, decides only its own request, and retires its devices", async () => {
-    await app.fetch("/api/orders?id=real", { method: "POST", headers: { cookie: COOKIE.CONCLAVE_COOKIE } });
-    const report = await check(0, COOKIE, app.url, ...SHOP);
-    // The last step needs the operator's token.
-    assertVerdicts(report, ...STEPS.slice(0, -1).map(() => "ok"));
+  test("passes every step with an agent that nobody has used yet, and retires its devices", async () => {
+    const report = await check(0, { ...COOKIE, ...OPERATOR }, app.url, ...AGENT);
+    assertVerdicts(report, ...STEPS.map(() => "ok"));
     assert.equal(report.left.filter((item) => item.startsWith("the retired device")).length, 2);
-    const outcome = async (key) => (await app.fetch(`/api/outcome?${key}`)).json();
-    assert.equal(await outcome(/rejected request ([\w-]+)/.exec(report.output)[1]), "rejected");
-    assert.equal(await outcome("real"), "open");
   });
 
   test("--verbose logs its calls and posts, without the cookie or the user's id", async () => {
@@ -140,8 +129,8 @@ describe("conclave check, on the starter app", () => {
   });
 
   test("Ctrl-C ends it, and it still retires its devices", async () => {
-    const child = start(COOKIE, app.url, "--agent", "shop");
-    await child.line(/^approval +skipped/);
+    const child = start(COOKIE, app.url, ...AGENT);
+    await child.line(/^file +ok/);
     assert.equal(await pressCtrlC(child), 130);
     assert.match(child.lines.join("\n"), /webhook +skipped +interrupted[^]*(the retired device[^]*){2}/);
   });
@@ -149,8 +138,8 @@ describe("conclave check, on the starter app", () => {
   test("names a missing bucket, and an agent that no webhook wakes", async () => {
     await app.fetch("/api/lose-bucket");
     await app.fetch("/api/lose-webhooks");
-    const report = await check(1, COOKIE, app.url, "--agent", "shop", "--timeout", "15");
-    assertVerdicts(report, "ok", "ok", "ok", "ok", "ok", "missing-bucket", "skipped", "agent-asleep");
+    const report = await check(1, COOKIE, app.url, ...AGENT, "--timeout", "15");
+    assertVerdicts(report, "ok", "ok", "ok", "ok", "skipped", "ok", "missing-bucket", "agent-asleep");
   });
 });
 
@@ -174,7 +163,7 @@ describe("conclave check, on the plain backend", () => {
     user.write(".conclave/secrets/plain.json", JSON.stringify({ origins: [backend.origin], secrets }));
     t.after(() => fs.rmSync(user.file(".conclave/secrets"), { recursive: true }));
     const output = await finished(start({}, backend.url));
-    assert.match(output, /^post +ok +first \d+ ms[^]*^webhook +skipped +needs --agent[^]*^6 ok, 0 failed, 3 skipped/m);
+    assert.match(output, /^post +ok +first \d+ ms[^]*^webhook +skipped +needs --agent[^]*^6 ok, 0 failed, 2 skipped/m);
     assert.match(output, /backend \d+\.\d+\.\d+[^]*the name check-\w+, which stays taken/);
   });
 
@@ -222,8 +211,7 @@ describe("conclave check, on the plain backend", () => {
     assert.match(report.results[1].seen, /not \[hidden\]/);
   });
 
-  test("sends a login to no address without TLS, and refuses a path without a key", async () => {
+  test("sends a login to no address without TLS", async () => {
     assert.match(await finished(start(KEY, "http://app.example"), 2), /must start with https/);
-    assert.match(await finished(start(KEY, backend.url, "--agent=shop", "--ask=/api/orders"), 2), /contains \{key\}/);
   });
 });

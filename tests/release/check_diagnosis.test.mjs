@@ -62,9 +62,7 @@ test("a failure without an answer is read by its step", () => {
     ["socket", "cut", "stream-cut"],
     ["webhook", "late", "agent-asleep"],
     ["webhook", "unknown-agent", "unknown-agent"],
-    ["approval", "late", "no-approval"],
-    ["approval", "route-refused", "wrong-route"],
-    ["approval", "invalid-file", "unknown"],
+    ["webhook", "invalid-file", "unknown"],
     ["post", "late", "unknown"],
   ])
     assert.equal(failed(step, code).fault, fault, `${step} ${code}`);

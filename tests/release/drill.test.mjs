@@ -1,26 +1,30 @@
 // The drill of a lost server and a lost browser, on the packed starter. Its commands and edits come from docs/backup.md and
-// apps/approvals/docs/receipts.md. All up to the restore happens 400 days ago. The link is not delayed, because no step depends on a race.
+// docs/operations.md. All up to the restore happens 400 days ago. The link is not delayed, because no step depends on a race.
 //
-// Users keep coming: at each step a new browser opens the app and stays, and orders are placed.
+// Users keep coming: at each step a new browser opens the app and stays, and asks for the assistant.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import { test } from "node:test";
-import { ApprovalApp, USER } from "../support/approval_app.mjs";
 import { launch } from "../support/browser.mjs";
+import { exportTo, press, send, showsCertified } from "../support/chat_page.mjs";
 import { setClockBack, writePastWorker } from "../support/past.mjs";
 import { finished, pressCtrlC, serving, UserMachine } from "../support/release.mjs";
 import { read } from "../support/samples.mjs";
+import { StarterApp, USER } from "../support/starter_app.mjs";
 
 const AGO_MS = 400 * 86_400_000;
-const OTHER_USER = "ben@example.org";
+const ANN = "ann@example.org";
+const BEN = "ben@example.org";
+const OFFER = "Here is my offer";
+const QUOTE = { name: "quote.txt", mimeType: "text/plain", buffer: Buffer.from("3 chairs for 240 euros") };
 const STATE = ".wrangler/state";
 
 /** The guides' code blocks, by the name in their fence, as in `sh backup`. */
 const blocks = Object.fromEntries(
-  [...(read("docs/backup.md") + read("apps/approvals/docs/receipts.md")).matchAll(/^```\w+ (\S+)\n([^]*?)^```$/gm)].map(
+  [...(read("docs/backup.md") + read("docs/operations.md")).matchAll(/^```\w+ (\S+)\n([^]*?)^```$/gm)].map(
     ([, name, text]) => [name, text],
   ),
 );
@@ -65,14 +69,41 @@ function rowsWith(machine, text) {
   });
 }
 
-test("a receipt and its file outlast the server, the browser and 400 days, and then their user is erased", async (t) => {
+const opened = (page, name) => page.getByRole("heading", { name }).waitFor();
+
+async function writeTo(page, user) {
+  await page.getByLabel("Write to a person").fill(user);
+  await press(page, "Write");
+  await opened(page, user);
+}
+
+async function choose(page, user) {
+  await page.locator(".conclave-conversations").getByText(user).first().click();
+  await opened(page, user);
+}
+
+async function post(page, text) {
+  await send(page, text);
+  await showsCertified(page, text);
+}
+
+async function talkToAgent(page, name) {
+  await press(page, "Write to the assistant");
+  await opened(page, name);
+  await send(page, "Hello there");
+  await showsCertified(page, "your 2 words");
+}
+
+test("a post and its file outlast the server, their author's browser and 400 days, and then she is erased", async (t) => {
   const machine = new UserMachine();
   const browser = await launch();
   t.after(() => browser.close().finally(() => machine.stop()));
-  await machine.initStarter("approvals");
-  // The page changes only once, so it need not be built at each start.
+  await machine.initStarter();
+  // The page never changes, so it need not be built at each start.
   machine.write("wrangler.jsonc", machine.read("wrangler.jsonc").replace(/^ *"build":.*\n/m, ""));
-  const build = () => finished(machine.shell("npm run build"));
+  await finished(machine.shell("npm run build"));
+  const setVariable = (line) => machine.write(".dev.vars", `${machine.read(".dev.vars")}${line}\n`);
+  setVariable("CONCLAVE_FILES_RETENTION_SECONDS=0");
   const pastWorker = writePastWorker(machine, AGO_MS);
   let server, app;
   /** The address stays, so that a browser finds its store again. */
@@ -83,7 +114,7 @@ test("a receipt and its file outlast the server, the browser and 400 days, and t
     server = machine.shell(`node_modules/.bin/wrangler dev ${main} --ip 127.0.0.1 --port ${port} --inspector-port 0`);
     machine.env.CONCLAVE_URL = await serving(server);
     ({ port } = new URL(machine.env.CONCLAVE_URL));
-    app = new ApprovalApp(browser, machine.env.CONCLAVE_URL);
+    app = new StarterApp(browser, machine.env.CONCLAVE_URL);
   }
   /** Runs a block of the guides, and confirms where a person would. */
   const follow = (name, code = 0) =>
@@ -95,115 +126,118 @@ test("a receipt and its file outlast the server, the browser and 400 days, and t
       ),
       code,
     );
-  const order = async (page, id) => (await page.request.post(`/api/orders?id=${id}`)).status();
-  async function approveOrder(page, id) {
-    assert.equal(await order(page, id), 202);
-    await app.approve(page);
-    await page.getByRole("log").getByText("I have ordered the chairs").waitFor();
-  }
-  const evidenceOn = async (page, folder) =>
-    (await app.saveEvidence(page, machine.file(folder))).map((file) => fs.readFileSync(file));
 
+  /** A browser whose pages load in the past, until its storage has `isPresent`. */
   async function pastDevice() {
     const device = await app.newDevice();
-    await device.addInitScript(setClockBack, AGO_MS);
+    await device.addInitScript(`if (location.host && !localStorage.isPresent) (${setClockBack})(${AGO_MS});`);
     return device;
   }
 
-  // Approve with a file, back up, and pin the key as the backup says.
-  await build();
-  await start(pastWorker);
-  const lostPage = await app.signIn(await pastDevice());
-  await approveOrder(lostPage, "order-1");
-  const [, quote] = await evidenceOn(lostPage, "then");
-  const key = await app.serverKey();
-  assert.equal(await order(lostPage, "left-open"), 202);
-  const regular = await app.signIn(await pastDevice(), OTHER_USER);
-  const backedUpText = await follow("backup");
-  assert.match(backedUpText, /Receipts of "agent:shop".*: 1\n/);
-  const backupMs = Date.now() - AGO_MS;
-  assert.match(await follow("check-receipts", 4), /intact.*"order-1"/);
-
-  /** A user arrives in a new browser. The shop must take no order yet, because it cannot know which keys are used. */
+  /** A user arrives in a new browser, and learns that the assistant does not work. */
   async function arrive(user, status) {
     const page = await app.submitLogin(await pastDevice(), user);
     await page.getByRole("status").filter({ hasText: status }).waitFor();
-    assert.deepEqual([await order(page, "order-1"), await order(regular, "too-early")], [503, 503]);
+    assert.equal((await page.request.post("/api/assistant")).status(), 500);
     return page;
   }
 
-  // Lose the server and a browser. The first user comes before the operator has noticed.
-  await lostPage.context().close();
+  // Dana sends Ben a file, which he does not download yet. Both talk to the assistant.
+  await start(pastWorker);
+  const dana = await app.signIn(await pastDevice());
+  const ben = await app.signIn(await pastDevice(), BEN);
+  const ann = await app.signIn(await pastDevice(), ANN);
+  const key = await app.serverKey();
+  for (const page of [dana, ben]) await talkToAgent(page, "assistant");
+  await writeTo(dana, BEN);
+  await dana.locator("input[type=file]").setInputFiles(QUOTE);
+  await post(dana, OFFER);
+  await choose(ben, USER);
+  await press(ben, "Accept");
+  await exportTo(ben, machine.file("then.jsonl"));
+
+  // Back up in the middle of a conversation.
+  await writeTo(ben, ANN);
+  await post(ben, "Before the backup");
+  await choose(ann, BEN);
+  await press(ann, "Accept");
+  const [pin] = /CONCLAVE_REGISTRY_KEY=\S+/.exec(await follow("backup"));
+  const backupMs = Date.now() - AGO_MS;
+  await post(ann, "After the backup");
+
+  // Pin the key as the backup says. Lose the server and a browser. The first user comes before the operator has noticed.
+  await dana.context().close();
   await stop();
-  machine.write(".dev.vars", `${machine.read(".dev.vars")}${/CONCLAVE_REGISTRY_KEY=\S+/.exec(backedUpText)}\n`);
+  setVariable(pin);
   fs.rmSync(machine.file(STATE), { recursive: true });
   await start(pastWorker);
-  const first = await arrive(OTHER_USER, /failed|offline|waiting/);
+  const first = await arrive(BEN, /failed|offline|waiting/);
   await first.getByRole("alert").getByText("The service is unavailable for now. This page keeps trying.").waitFor();
-  await first.getByRole("button", { name: "Start a purchase" }).click();
-  await first.getByRole("alert").getByText("The shop is unavailable for now. Try again later.").waitFor();
+  await send(ben, "During the outage");
   assert.match(await follow("status", 3), /waits for a restore/);
 
   // Restore. The backend serves again, and the agent has lost its key.
-  assert.match(await follow("restore", 3), /formerly: \["shop"\]/);
+  assert.match(await follow("restore", 3), /formerly: \["assistant"\]/);
   const second = await arrive(USER, "online");
-  assert.match(await follow("status", 3), /Health check +passes[^]*name-taken[^]*formerly: \["shop"\]/);
+  await press(second, "Write to the assistant");
+  await second.getByRole("alert").getByText("The assistant is unavailable for now. Try again later.").waitFor();
+  assert.match(await follow("status", 3), /Health check +passes[^]*name-taken[^]*formerly: \["assistant"\]/);
   const [token] = /CONCLAVE_OPERATOR_TOKEN=\S+/.exec(machine.read(".dev.vars"));
   const checking = machine.shell(`${token} node node_modules/conclave/conclave.mjs check $CONCLAVE_URL/conclave`);
   assert.match(await finished(checking, 1), /^agent +failed/m);
-  await app.isReady(first);
 
-  // Deploy the successor. It opens, and waits for the receipts.
+  // The open pages recover by themselves, and their history has no gap.
+  await app.isReady(first);
+  for (const page of [ann, ben])
+    for (const text of ["Before the backup", "After the backup", "During the outage"]) await showsCertified(page, text);
+  await ann.context().close();
+
+  // Deploy the successor. It answers every browser, whenever that first came.
   await follow("suspend");
   await stop();
-  for (const file of ["worker/shop.ts", "src/shop.ts"]) applyDiff(machine, file);
-  await Promise.all([build(), start(pastWorker)]);
-  const third = await arrive(USER, "online");
-  assert.match(await follow("status", 3), /takes no new request[^]*--receipts-only/);
-  assert.match(await follow("add-receipts"), /2 added/);
-  assert.match(await follow("add-receipts"), /0 added, 2 already there/);
+  applyDiff(machine, "worker/assistant.ts");
+  await start(pastWorker);
+  const third = await app.signIn(await pastDevice());
   assert.match(await follow("status"), /^Agent +works$/m);
-
-  // Every browser works with the new page, and no history has a gap.
-  const visitors = [first, regular, second, third];
-  for (const visitor of visitors) await visitor.reload();
-  await app.isReady(first);
-  await approveOrder(first, "too-early");
-  for (const visitor of visitors) {
-    await app.showsApproved(visitor);
-    assert.equal(await visitor.getByText("may be missing").count(), 0);
-    await visitor.context().close();
+  for (const visitor of [ben, first, second, third]) {
+    await visitor.reload();
+    await talkToAgent(visitor, "assistant-2");
+    await visitor.evaluate(() => localStorage.setItem("isPresent", "yes"));
+    await visitor.close();
   }
 
-  // 400 days later, a new device shows the receipt with its true date, and opens the file.
+  // 400 days later, Ben sees Dana's post with its true date, and gets her file from the restored backend.
   await stop();
   assert.notDeepEqual(rowsWith(machine, USER), []);
   await start();
-  const page = await app.signIn(await app.newDevice());
-  await app.showsApproved(page);
-  const shownMs = Date.parse(await page.locator("article summary time").getAttribute("datetime"));
-  const [receipt, file] = await evidenceOn(page, "now");
-  assert.deepEqual(file, quote);
-  const [backedUp] = fs.globSync(machine.file("backups/*/receipts/*"));
-  assert.equal(receipt.toString().trim(), fs.readFileSync(backedUp, "utf8"));
-  const datedMs = Date.parse(JSON.parse(receipt).timestamp.time);
-  assert.ok(shownMs <= backupMs && datedMs <= backupMs, "the dates are those of the approval");
-  await machine.run(0, "verify", "now", "--key", key);
+  const later = await app.open(ben.context());
+  await choose(later, USER);
+  const shown = await later.locator(".conclave-post", { hasText: OFFER }).locator("time").getAttribute("datetime");
+  assert.ok(Date.parse(shown) <= backupMs, shown);
+  const [download] = await Promise.all([
+    later.waitForEvent("download"),
+    later.getByRole("button", { name: "Download" }).click(),
+  ]);
+  await download.saveAs(machine.file(QUOTE.name));
+  assert.deepEqual(fs.readFileSync(machine.file(QUOTE.name)), QUOTE.buffer);
 
-  // The used key asks nobody, and a new order works. The shop has lost its own row, so it takes the key for another buyer's.
-  assert.equal(await order(page, "order-1"), 409);
-  await approveOrder(page, "order-2");
-  assert.equal(await page.getByRole("article").count(), 2);
-  assert.match(
-    await machine.run(0, "approvals"),
-    /order-1 +approved.*\n.*left-open +lost.*\n.*too-early +approved.*\n.*order-2 +approved/,
-  );
+  // The old export keeps its date. A new one is valid under the same key, but the lost browser cannot confirm its end.
+  const verify = async (code, file) =>
+    JSON.parse(await machine.run(code, "verify", file, QUOTE.name, "--key", key, "--json")).result;
+  const then = await verify(0, "then.jsonl");
+  assert.ok(Date.parse(then.existedBefore) <= backupMs, then.existedBefore);
+  await exportTo(later, machine.file("now.jsonl"));
+  assert.deepEqual((await verify(5, "now.jsonl")).posts, then.posts);
+
+  // A new device works too.
+  const page = await app.signIn(await app.newDevice());
+  await talkToAgent(page, "assistant-2");
   assert.deepEqual(app.errors, []);
 
-  // Erase the user with her receipts. A second run finds nothing.
-  await page.context().close();
-  assert.match(await follow("erase"), /Devices erased: 4\n[^]*Receipts deleted: 3. Files deleted: 3\n/);
-  assert.match(await follow("erase"), /Devices erased: 0\n[^]*Receipts deleted: 0. Files deleted: 0\n/);
+  // Erase Dana. A second run finds nothing.
+  await browser.close();
+  assert.match(await follow("erase"), /Devices erased: 4\nConversations erased: 3\n/);
+  assert.match(await follow("erase"), /Devices erased: 0\nConversations erased: 0\n/);
   await stop();
   assert.deepEqual(rowsWith(machine, USER), []);
 });

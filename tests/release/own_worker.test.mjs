@@ -1,5 +1,4 @@
 // Runs the project of docs/own-worker.md on the packed `conclave/worker`, with `conclave/testing`.
-// It has only the client, and so shows what works without `@conclave/approvals`.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -70,10 +69,7 @@ describe("the backend in an app's own Worker", () => {
     user.write("worker/index.ts", blockOf("docs/own-worker.md", "ts"));
     user.write("worker/session.ts", SESSION);
     user.write("app.test.ts", blockOf("docs/testing.md", "ts"));
-    user.write(
-      "member.mjs",
-      source("tests/support/member.mjs").replace(/import \* as approvals .*/, "const approvals = {};"),
-    );
+    user.write("member.mjs", source("tests/support/member.mjs"));
     user.write("worker/probed.js", PROBED);
     // A test needs neither the build nor its files.
     const unbuilt = { build: { command: "exit 1" }, assets: { directory: "dist" } };
@@ -247,11 +243,7 @@ describe("the backend in an app's own Worker", () => {
     } finally {
       await fresh.stop();
     }
-    for (const template of ["chat", "approvals"])
-      assert.match(
-        source(`apps/cli/init/templates/${template}/wrangler.jsonc`),
-        /^ +"CONCLAVE_REGISTRY_POLICY": "token"/m,
-      );
+    assert.match(source("apps/cli/init/templates/chat/wrangler.jsonc"), /^ +"CONCLAVE_REGISTRY_POLICY": "token"/m);
   });
 
   test("the guide's wrangler dev serves the local page of an app that has a domain", async () => {

@@ -8,9 +8,9 @@ import { after, describe, test } from "node:test";
 import { GATEWAY_PACKAGE } from "../../apps/cli/shared/programs.mjs";
 import { archiveName } from "../../apps/cli/init/release_folder.mjs";
 import { OLDEST_NODE, root } from "../support/project.mjs";
-import { RELEASE, UserMachine, WHEEL, finished } from "../support/release.mjs";
+import { RELEASE, UserMachine, finished } from "../support/release.mjs";
 
-const PACKAGES = ["conclave", "@conclave/agent", "@conclave/approvals", "@conclave/client", GATEWAY_PACKAGE];
+const PACKAGES = ["conclave", "@conclave/agent", "@conclave/client", GATEWAY_PACKAGE];
 
 describe("the release", () => {
   const user = new UserMachine();
@@ -25,7 +25,7 @@ describe("the release", () => {
         .digest("hex")}  ${file}\n`;
     assert.equal(
       fs.readFileSync(path.join(RELEASE, "SHA256SUMS"), "utf8"),
-      [...PACKAGES.map(archiveName), WHEEL].sort().map(sum).join(""),
+      PACKAGES.map(archiveName).sort().map(sum).join(""),
     );
     for (const name of PACKAGES) {
       assert.ok(user.read(`node_modules/${name}/CHANGELOG.md`).includes(`## ${manifestOf(name).version}`), name);
@@ -83,12 +83,9 @@ describe("the release", () => {
     }
   });
 
-  test("only the starter that asks for approvals gets their package", async () => {
-    for (const [template, names] of Object.entries({
-      chat: ["@conclave/client", "conclave"],
-      approvals: ["@conclave/approvals", "@conclave/client", "conclave"],
-      plain: ["@conclave/client", "conclave"],
-    })) {
+  test("a new app gets only the packages that it needs", async () => {
+    const names = ["@conclave/client", "conclave"];
+    for (const template of ["chat", "plain"]) {
       await user.run(0, "init", template, "--template", template, "--from", RELEASE, "--no-install");
       const { dependencies } = JSON.parse(user.read(`${template}/package.json`));
       assert.deepEqual(
@@ -106,7 +103,7 @@ describe("the release", () => {
     assert.ok(
       (await finished(user.shell("node node_modules/@conclave/agent/dist/main.js --version"))).startsWith(version),
     );
-    for (const name of ["init", "dev", "deploy", "check", "bundle", "operate", "approvals", "verify"]) {
+    for (const name of ["init", "dev", "deploy", "check", "bundle", "operate", "verify"]) {
       assert.ok(
         (await finished(user.start([name, "--help"], [OLDEST_NODE]))).includes(`Usage: conclave ${name}`),
         name,

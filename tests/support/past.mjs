@@ -20,7 +20,7 @@ export function setClockBack(ms) {
  * @param {UserMachine} machine @param {number} ms
  */
 export function writePastWorker(machine, ms) {
-  const classes = ["ConclaveRegistry", "ConclaveSequencer", "ConclaveShard", "Shop"];
+  const classes = ["ConclaveRegistry", "ConclaveSequencer", "ConclaveShard", "Assistant"];
   machine.write("worker/clock.js", `(${setClockBack})(${ms});`);
   machine.write(
     "worker/past.js",

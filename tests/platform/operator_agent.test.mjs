@@ -1,0 +1,207 @@
+// What the operator's commands do when an agent or a backup's files are not in order. A stand-in plays the agent's route, in front of
+// a real backend. `release/drill.test.mjs` runs the same commands with a real agent.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import http from "node:http";
+import path from "node:path";
+import { after, before, beforeEach, describe, test } from "node:test";
+import { Archive } from "../../apps/cli/operate/archive.mjs";
+import { COMMANDS } from "../../apps/cli/operate/commands.mjs";
+import { Failure } from "../../apps/cli/shared/failure.mjs";
+import { Deployment, temporaryFolder } from "../support/deployment.mjs";
+import { listen } from "../support/listen.mjs";
+import { OPERATOR, operate, runOperator } from "../support/operator.mjs";
+
+const refusal = (status, code) => [status, { code, message: "no\x1b[2J\u202e", retryable: false }];
+const health = (...codes) => [
+  200,
+  { name: "desk", problems: codes.map((code) => ({ code, message: "no\x1b[2J\u202e" })) },
+];
+
+describe("the commands that call the agent", () => {
+  const folder = temporaryFolder();
+  const whole = path.join(folder.path, "whole");
+  /** The last part of each call's path. */
+  let calls;
+  /** Returns the status and the body of the answer at the agent's route. */
+  let onRoute;
+  let deployment, url;
+
+  const run = (...words) => runOperator(url, [...words, "--yes"]);
+
+  // As in an app, the backend is at /conclave. The commands get only the origin.
+  const app = http.createServer(async (request, response) => {
+    const { pathname } = new URL(request.url, url);
+    calls.push(path.basename(pathname));
+    if (pathname.startsWith("/conclave/operator/")) {
+      const { method, headers } = request;
+      const pass = (answer) => answer.pipe(response.writeHead(answer.statusCode, answer.headers));
+      return request.pipe(http.request(deployment.url + pathname.slice("/conclave".length), { method, headers }, pass));
+    }
+    const [status, body] = pathname.startsWith("/conclave/agent-operator/") ? onRoute() : [405];
+    response.writeHead(status).end(JSON.stringify(body));
+  });
+
+  function reset() {
+    calls = [];
+    onRoute = health;
+  }
+  beforeEach(reset);
+  before(async () => {
+    reset();
+    deployment = await Deployment.start({ shards: 1, variables: OPERATOR });
+    url = await listen(app);
+    await operate(url, "backup", whole);
+  });
+  after(async () => {
+    app.close().closeAllConnections();
+    await deployment?.stop();
+    folder.remove();
+  });
+
+  test("a restore opens the agent only after the backend serves, and says what no backup has", async () => {
+    const { code, stdout } = await run("restore", whole);
+    assert.deepEqual([code, calls.slice(calls.indexOf("health") - 1)], [0, ["restore-finish", "health"]]);
+    assert.match(stdout, /Not in the backup: agents' keys.*your app's own rows/);
+  });
+
+  test("a failing agent stops no backup or restore, and the JSON has the reason for the exit code 3", async () => {
+    const place = path.join(folder.path, "failing");
+    onRoute = () => health("name-taken");
+    for (const command of ["backup", "restore"]) {
+      const { code, stdout } = await run(command, place, "--json");
+      assert.equal(code, 3, stdout);
+      assert.match(JSON.parse(stdout).warnings.join(), /name-taken[^]*suspend-name[^]*formerly: \["desk"\]/);
+    }
+  });
+
+  test("a passing problem or a refusal is a warning that asks for no successor, and cannot rewrite the terminal", async () => {
+    for (const answer of [
+      health("network-unavailable"),
+      refusal(400, "invalid-options"),
+      refusal(401, "unauthenticated"),
+    ]) {
+      onRoute = () => answer;
+      const { code, stdout } = await run("status");
+      assert.equal(code, 3, stdout);
+      assert.doesNotMatch(stdout, /successor|[^\P{C}\n]/u);
+    }
+  });
+
+  test("an app that turns away every unknown path passes `status`, `backup` and `restore`", async () => {
+    for (const status of [302, 401, 403]) {
+      onRoute = () => [status];
+      const { code, stdout } = await run("status");
+      assert.equal(code, 0, stdout);
+      assert.match(stdout, /^Agent +none found/m);
+    }
+    for (const command of ["backup", "restore"]) await operate(url, command, path.join(folder.path, "behind-a-login"));
+  });
+
+  test("erase-user leaves the agent out only if the route is missing, or if the operator says so", async () => {
+    onRoute = () => [403];
+    assert.match((await run("erase-user", "dana")).stderr, /HTTP 403.*\nNothing was changed.*--backend-only/);
+    assert.ok(!calls.includes("retire-user"));
+    assert.equal((await operate(url, "erase-user", "dana", "--backend-only")).hasAgent, false);
+    onRoute = () => [404];
+    assert.equal((await operate(url, "erase-user", "dana")).hasAgent, false);
+  });
+
+  test("a backup with pages that are not the backend's gets one error, before anything changes", async () => {
+    const archive = new Archive(path.join(folder.path, "older"));
+    fs.cpSync(whole, archive.place, { recursive: true });
+    await archive.writeManifest({ ...(await archive.readManifest()), agentStore: { pages: ["0".repeat(64)] } });
+    for (const command of ["verify", "restore"]) {
+      const { code, stderr } = await run(command, archive.place);
+      assert.equal(code, 1);
+      assert.match(stderr, /^error: .* can no longer be read: it has the part "agentStore"\n$/);
+    }
+    assert.deepEqual(new Set(calls), new Set(["status"]));
+  });
+
+  test("a backup stops before its first page if another has finished in its place meanwhile", async () => {
+    const place = path.join(folder.path, "contested");
+    onRoute = () => {
+      fs.cpSync(whole, place, { recursive: true });
+      return health();
+    };
+    assert.match((await run("backup", place)).stderr, /already contains a backup/);
+    assert.equal((await run("verify", place)).code, 0);
+  });
+});
+
+describe("erase-user", () => {
+  /** A backend and an agent in memory. The call with the number `failing` takes effect, and its answer is lost. */
+  class World {
+    devices = ["u-1", "u-2"];
+    conversations = new Set(["agent:u-1", "agent:u-2"]);
+    calls = 0;
+    failing = 0;
+
+    #answer(answer) {
+      if (++this.calls === this.failing) throw new Failure("killed");
+      return answer;
+    }
+
+    #command(name, { after = "0" }) {
+      if (name === "devices") return { devices: this.devices };
+      if (name === "erase-user") return { devices: this.devices.splice(0).length };
+      const next = Number(after) + 1;
+      return { devices: this.devices.slice(next - 1, next), next: next < this.devices.length ? `${next}` : null };
+    }
+
+    /** Forgets one conversation in each call. */
+    #erase({ devices }) {
+      if (devices.length > 1_000) throw new Failure("too-large");
+      const isDone = !devices.some((device) => this.conversations.delete(device));
+      return { isDone, conversations: Number(!isDone) };
+    }
+
+    run(options) {
+      return COMMANDS["erase-user"].run({
+        argument: "dana",
+        confirm: async () => {},
+        deployment: { call: async (name, fields) => this.#answer(this.#command(name, fields)) },
+        agent: {
+          exists: async () => this.#answer(true),
+          erase: async (call) => this.#answer(this.#erase(call)),
+        },
+        ...options,
+      });
+    }
+
+    get left() {
+      return [this.devices.length, this.conversations.size];
+    }
+  }
+
+  test("a second run finishes one that was killed after any call", async () => {
+    const whole = new World();
+    assert.match((await whole.run()).text, /Devices erased: 2\nConversations erased: 2\n/);
+    for (let failing = 1; failing <= whole.calls; failing += 1) {
+      const world = Object.assign(new World(), { failing });
+      await assert.rejects(world.run(), /killed/);
+      await world.run();
+      assert.deepEqual(world.left, [0, 0], `killed after call ${failing}`);
+    }
+  });
+
+  test("a user with more devices than one call can name is erased", async () => {
+    const world = new World();
+    world.devices = Array.from({ length: 4_000 }, (_, index) => `u-${4_000 - index}`);
+    await world.run();
+    assert.deepEqual(world.left, [0, 0]);
+  });
+
+  test("nothing changes without a confirmation, or if the agent does not answer", async () => {
+    for (const [options, message] of [
+      [{ confirm: (preview) => Promise.reject(new Failure(preview)) }, /Devices: 2\nThe agent's conversations/],
+      [{ agent: { exists: () => Promise.reject(new Failure("down")) } }, /Nothing was changed/],
+    ]) {
+      const world = new World();
+      await assert.rejects(world.run(options), message);
+      assert.deepEqual(world.left, new World().left);
+    }
+  });
+});
