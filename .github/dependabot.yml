@@ -29,7 +29,6 @@ updates:
       - /examples/xmtp-hello
       - /tests/logins
       - /tests/oracles/identity
-      - /tests/sdks
       - /tests/xmtp
     # That folder pins only the oldest versions that the client supports.
     exclude-paths: ["tests/oldest/**"]
