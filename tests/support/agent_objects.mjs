@@ -65,7 +65,7 @@ export class AgentObjects {
       format: "esm",
       external: ["cloudflare:workers"],
       alias: {
-        ...Object.fromEntries([...entryPointsOf("client"), ...entryPointsOf("approvals")]),
+        ...Object.fromEntries(entryPointsOf("client")),
         "conclave/worker": path.join(root, "apps/cli/worker/index.js"),
         "#backend": path.join(root, "target/worker/entry.js"),
         "#verify-page": "data:text/javascript,export default ''",

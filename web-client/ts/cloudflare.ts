@@ -7,7 +7,11 @@
  * @module cloudflare
  */
 export { AgentObject, type AgentOptions } from "./app/cloudflare/agent_object.js";
-export { routeOperator, type RouteOperatorOptions } from "./app/cloudflare/operator_route.js";
-export { agentWithSecret, type Caller } from "./app/cloudflare/program_route.js";
+export {
+  agentWithSecret,
+  type Caller,
+  routeOperator,
+  type RouteOperatorOptions,
+} from "./app/cloudflare/operator_route.js";
 export type { Reply } from "./app/serve/reply.js";
 export type { MessageContext } from "./app/serve/types.js";

@@ -2,9 +2,8 @@
 // A Worker whose agents answer each text with "re: " and the text. `POST /NAME/METHOD` calls a method of the object NAME.
 
 import { contentText, Endpoint } from "@conclave/client";
-import { ApprovalAgent } from "@conclave/approvals/cloudflare";
-import { approvals } from "@conclave/approvals";
 import { acceptDevice, listDevices } from "@conclave/client/app";
+import { AgentObject } from "@conclave/client/cloudflare";
 import { nextTask } from "../../../target/client-package/dist/endpoint/time/yield.js";
 
 /** The memory of the latest wasm instance. */
@@ -24,8 +23,7 @@ const NO_COUNTS = { instances: 0, openings: 0, resets: 0, publishes: 0, otherWri
 
 /** What each object did, by name. It outlives a reset of the object, but not of the process. */
 const logs = new Map();
-const logOf = (name) =>
-  logs.get(name) ?? logs.set(name, { ...NO_COUNTS, handled: [], results: [], errors: [] }).get(name);
+const logOf = (name) => logs.get(name) ?? logs.set(name, { ...NO_COUNTS, handled: [], errors: [] }).get(name);
 
 /** Counts the publishes of each opening at its end. Wasm memory never shrinks, so it then has its peak. */
 const { close } = Endpoint.prototype;
@@ -39,7 +37,7 @@ Endpoint.prototype.close = async function () {
 
 const tableOf = (table) => `"conclave/agent/${table}"`;
 
-export class Agent extends ApprovalAgent {
+export class Agent extends AgentObject {
   #log = logOf(this.ctx.id.name ?? this.ctx.storage.kv.get("conclave.identity").objectName);
 
   constructor(ctx, env) {
@@ -108,34 +106,6 @@ export class Agent extends ApprovalAgent {
     const before = kv.get(key)?.bytes ?? 0;
     kv.put(key, { day: Math.floor(Date.now() / 86_400_000), bytes });
     return before;
-  }
-
-  order(to, key, openMs) {
-    return this.requestApproval(to, { key, text: "Buy?", expiresAt: openMs && Date.now() + openMs });
-  }
-
-  /** Asks for a refund that a customer has caused. Its input has about `bytes`. */
-  refund(to, key, causedBy, bytes = 0) {
-    return this.requestApproval(to, { key, text: "Refund?", input: { reason: "x".repeat(bytes) }, causedBy });
-  }
-
-  async cancel(key) {
-    return (await this.withdrawApproval(key)).outcome;
-  }
-
-  received() {
-    return this.use(async (endpoint) => (await approvals(endpoint).load()).requests.length);
-  }
-
-  receipts() {
-    return Array.fromAsync(this.listApprovals(), async ({ result }) => (await result.receipt()).text());
-  }
-
-  onApproval({ key, outcome }) {
-    const isFirst = this.#log.results.push(`${key} ${outcome}`) === 1;
-    if (key === "urgent") this.#log.handled.push(key);
-    if (isFirst && key === "fails once") throw new Error("refused by the app");
-    return `${outcome}, thank you`;
   }
 
   onError(error, ids) {

@@ -23,16 +23,13 @@ import type { AgentAddress, Message } from "../../rules/types.js";
 import { isUrl } from "../../rules/util/kinds.js";
 import { partsOf } from "../parts.js";
 import type { Reply } from "../serve/reply.js";
-import type { RunExclusive } from "../serve/server.js";
 import type { MessageContext } from "../serve/types.js";
 import { AwakeAgent, type Opened } from "./awake_agent.js";
 import { awakeAgents } from "./awake_agents.js";
 import { eraseUser } from "./erasure.js";
-import { AGENT_EXTENSION, AGENT_HOST, type AgentExtension, type AgentHost, type OpenExtension } from "./extension.js";
 import { problemOf, requireListed } from "./health.js";
 import { StoredLineage } from "./lineage.js";
 import { restartMaintenance } from "./maintenance.js";
-import { noExtension } from "./no_extension.js";
 import { ownBackend } from "./own_backend.js";
 import { PendingWebhooks } from "./pending_webhooks.js";
 import { ReplyBudget } from "./reply_budget.js";
@@ -49,7 +46,7 @@ const SIGNING_KEY_BYTES = 32;
 /** The runtime ends an alarm's handler after 15 minutes. The next alarm takes over before that. */
 const ALARM_MS_MAX = 300_000;
 
-/** How often the alarm polls for due maintenance and work of the extension while the agent is open. */
+/** How often the alarm polls for due maintenance while the agent is open. */
 const POLL_MS = 10_000;
 
 /** What the object stores about itself at its first opening. */
@@ -93,9 +90,6 @@ export type AgentOptions = Omit<
  * users under it. So use the policy `token`, or reserve the name. If the object's storage is lost, or has gone back in
  * time, continue with a successor: a new name, and the old one in `formerly`.
  *
- * To ask for approvals, extend `ApprovalAgent` of `@conclave/approvals/cloudflare`. An object that has ever asked for one opens only
- * as that class, and otherwise fails with `wrong-store`.
- *
  * Call the `protected` methods from methods of your own, and check in your Worker who may call those.
  *
  * @example
@@ -110,7 +104,7 @@ export type AgentOptions = Omit<
 export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   /** Which agent this object runs, and which agents it has run before. */
   readonly #lineage = new StoredLineage(this.ctx.storage);
-  readonly #schedule = new Schedule(this.ctx.storage, () => this[AGENT_EXTENSION].dueAt());
+  readonly #schedule = new Schedule(this.ctx.storage);
   /** `undefined` while the agent sleeps. */
   #awake: AwakeAgent | undefined;
   /** The name in the latest opening's options, also if that opening has failed. */
@@ -121,22 +115,6 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   /** In a task of its own, so that an error in `onError` cannot stop the agent. */
   readonly #report = (error: unknown, ids?: Fields): void =>
     void Promise.resolve().then(() => this.onError(error, ids));
-
-  /** Not for apps. A package that extends this class builds its extension on it. See `@conclave/client/extension`. */
-  protected readonly [AGENT_HOST]: AgentHost<OpenExtension> = {
-    storage: this.ctx.storage,
-    use: (action) => this.#useOpened(({ extension }) => action(extension)),
-    agent: async () => {
-      if (this.#identity() !== undefined && !this.#lineage.exists) await this.use(() => undefined);
-      return this.#lineage.current;
-    },
-    options: async () => this.options(this.#identity()?.objectName ?? this.ctx.id.name ?? this.ctx.id.toString()),
-    erase: (erasure) => this.#useOpened((opened) => eraseUser(this.ctx.storage, opened, erasure)),
-    report: this.#report,
-  };
-
-  /** Not for apps. A package that extends this class overrides it. See `@conclave/client/extension`. */
-  protected readonly [AGENT_EXTENSION]: AgentExtension = noExtension(this.ctx.storage);
 
   /**
    * Called at every opening, with the name that was given to `getByName`, or else the object's id. Override it if the backend is
@@ -187,7 +165,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
 
   /**
    * Puts the agent to rest until the next `start`: neither a post nor its daily maintenance wakes it. Its key and its
-   * histories stay. Posts to it, its own unsent posts and the ends of its approvals wait. A call of `use` still opens it, and it works as
+   * histories stay. Posts to it and its own unsent posts wait. A call of `use` still opens it, and it works as
    * usual until it is idle. Safe to repeat.
    *
    * Resolves when the agent has closed, so you can then call `ctx.storage.deleteAll()`. A running call of `use` fails with `closed`.
@@ -221,17 +199,17 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
 
   /** @internal A call that `routeOperator` has admitted. */
   conclaveErase(erasure: Erasure): Promise<Answer> {
-    return answerWith(() => this[AGENT_HOST].erase(erasure));
+    return answerWith(() => this.#useOpened((opened) => eraseUser(this.ctx.storage, opened, erasure)));
   }
 
-  /** @internal The operator's check, which a route has admitted. An agent that fails is an answer too. */
+  /** @internal The operator's check, which `routeOperator` has admitted. An agent that fails is an answer too. */
   async conclaveHealth(): Promise<Answer> {
-    const problems = await this.#useOpened(({ parts }) => requireListed(parts.endpoint)).then(
+    const problems = await this.#useOpened(({ endpoint }) => requireListed(endpoint)).then(
       () => [],
       (thrown: unknown) => [problemOf(thrown)],
     );
-    const name = this.#lineage.current?.slice("agent:".length) ?? this.#triedName;
-    return { status: 200, body: { ...this[AGENT_EXTENSION].health(), name, problems } };
+    const name = this.#lineage.currentName ?? this.#triedName;
+    return { status: 200, body: { name, problems } };
   }
 
   async #answerWebhook(request: Request): Promise<Response> {
@@ -250,7 +228,6 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   async alarm(): Promise<void> {
     // The app has deleted the object's storage.
     if (this.#identity() === undefined) return;
-    this[AGENT_EXTENSION].runDue();
     const over = new AbortController();
     const before = this.#awake;
     await this.#whenAwake(async (agent) => {
@@ -260,7 +237,6 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
         if (await agent.runMaintenance()) return this.#schedule.again();
         await Promise.race([agent.closed, sleepOrThrow(POLL_MS, over.signal)]);
         if (agent.isClosing) return agent.closed;
-        this[AGENT_EXTENSION].runDue();
       }
       this.#schedule.provedStable();
     }).finally(() => over.abort());
@@ -293,38 +269,34 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     });
     awakeAgents().set(this.ctx.id, agent);
     this.#awake = agent;
-    agent.start((runExclusive) => this.#open(runExclusive));
+    agent.start(() => this.#open());
     return agent;
   }
 
   /** Builds the parts of one opening. */
-  async #open(runExclusive: RunExclusive): Promise<Opened> {
+  async #open(): Promise<Opened> {
     const { storage } = this.ctx;
     const { objectName, signingKey } = this.#identity() ?? this.#createIdentity();
-    const { formerly: givenFormerly, ...given } = await this.options(objectName);
+    const { formerly, ...given } = await this.options(objectName);
     const name = given.name ?? objectName;
     this.#triedName = name;
     this.#log = createLog(given.logger, name);
     const isOwn = (given.url ?? given.backend ?? given.webhook) === undefined;
     const { webhook: url, ...options } = { ...given, ...(isOwn && ownBackend(this.ctx, name)) };
     if (typeof url !== "string" && !isUrl(url)) throw invalidOptions("`webhook` is not an address");
-    const formerly = parseFormerly(name, givenFormerly);
-    const agent = this.#lineage.storeFor(name, formerly);
+    const agent = this.#lineage.storeFor(name, parseFormerly(name, formerly));
     const endpoint = await openInObject(storage, { ...options, wasm } as OpenOptions, this.#report, agent.prefix).catch(
       (thrown: unknown) => {
         throw hasCode(thrown, "name-taken") ? nameTaken(name, thrown) : thrown;
       },
     );
     try {
-      const budget = new ReplyBudget(storage, endpoint.address);
-      const former = [...new Set([...this.#lineage.former, ...formerly])].map((one): AgentAddress => `agent:${one}`);
-      const isUpgrade = !this.#lineage.exists;
-      const extension = await this[AGENT_EXTENSION].open({ endpoint, former, isUpgrade, budget, runExclusive });
       // An agent with a new name (see `formerly`) replaces the old one only when it has opened, so a mistyped name destroys nothing.
       if (this.#lineage.opened(agent, Date.now())) restartMaintenance(storage);
+      const budget = new ReplyBudget(storage);
       const upkeep = new Upkeep(storage, endpoint.clock, this.#report);
       const admitsAll = (given.accept ?? "all") === "all";
-      return { endpoint, parts: partsOf(endpoint), webhook: { url, signingKey }, budget, extension, upkeep, admitsAll };
+      return { endpoint, parts: partsOf(endpoint), webhook: { url, signingKey }, budget, upkeep, admitsAll };
     } catch (thrown) {
       await endpoint.close();
       throw thrown;
@@ -340,7 +312,6 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     const signingKey = crypto.getRandomValues(new Uint8Array(SIGNING_KEY_BYTES));
     const identity = { objectName: id.name ?? id.toString(), signingKey };
     storage.kv.put(IDENTITY_KEY, identity);
-    this.#lineage.create();
     return identity;
   }
 }

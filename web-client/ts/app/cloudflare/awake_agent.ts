@@ -2,8 +2,8 @@
  * Cloudflare bills an object for every second in which its endpoint is open, but an agent that closes too early leaves work undone.
  * `AwakeAgent` runs one *opening*, the time from waking to sleeping, and decides when it ends. Start at `#run`.
  *
- * It runs two loops: a `Server` for messages, and the queue of the *extension*, which is the work that a subclass such as `ApprovalAgent`
- * adds. After an idle timeout it closes the endpoint, and tells the `Schedule` when to open it again. Each opening has a new instance.
+ * A `Server` handles the messages. After an idle timeout the agent closes the endpoint, and tells the `Schedule` when to open it again.
+ * Each opening has a new instance.
  */
 import {
   sleepOrThrow,
@@ -15,15 +15,16 @@ import {
 } from "../../endpoint/index.js";
 import { hasCode } from "../../rules/errors.js";
 import { errorFields, type Fields } from "../../rules/log/line.js";
+import type { Message } from "../../rules/types.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
 import { CoalescingTask } from "../../rules/util/coalescing_task.js";
 import { Deferred } from "../../rules/util/deferred.js";
 import { settlementOf } from "../../rules/util/settlement.js";
 import type { ClientParts } from "../parts.js";
-import { type RunExclusive, Server } from "../serve/server.js";
-import type { MessageHandler } from "../serve/types.js";
+import type { Reply } from "../serve/reply.js";
+import { Server } from "../serve/server.js";
+import type { MessageContext, MessageHandler } from "../serve/types.js";
 import { CrashLoopGuard } from "./crash_loop_guard.js";
-import type { OpenExtension, SlicedJob } from "./extension.js";
 import { MaintenanceRunner } from "./maintenance.js";
 import { PendingWebhooks } from "./pending_webhooks.js";
 import type { ReplyBudget } from "./reply_budget.js";
@@ -43,13 +44,12 @@ const FIRST_RETRY_MS = 60_000;
 /** The reason with which `giveWay` closes the agent. It is no failure. */
 const GAVE_WAY = /* @__PURE__ */ new Error("the Worker's code was reloaded, or the agent was put to rest");
 
-/** What one opening has built. The extension has not started yet. */
+/** What one opening has built. */
 export interface Opened {
   readonly endpoint: Endpoint;
   readonly parts: ClientParts;
   readonly webhook: WebhookTarget;
   readonly budget: ReplyBudget;
-  readonly extension: OpenExtension;
   readonly upkeep: Upkeep;
   /** Whether the option `accept` is `"all"`. */
   readonly admitsAll: boolean;
@@ -91,8 +91,8 @@ export class AwakeAgent {
   /** The time of the latest webhook, call, maintenance or acknowledgment. */
   #lastActiveAt = Date.now();
   #server: Server | undefined;
-  /** Settles when the app's latest call is over. */
-  #lastHandler: Promise<unknown> = Promise.resolve();
+  /** Set while the app's `onMessage` runs. Resolves when that call has ended or timed out. */
+  #handling: Deferred | undefined;
 
   constructor(schedule: Schedule, storage: ObjectStorage, app: App) {
     this.#schedule = schedule;
@@ -100,11 +100,11 @@ export class AwakeAgent {
     this.#app = app;
   }
 
-  /** Call it once. `open` gets the mutex around the app's handlers. */
-  start(open: (runExclusive: RunExclusive) => Promise<Opened>): void {
+  /** Call it once. */
+  start(open: () => Promise<Opened>): void {
     const schedule = this.#schedule;
     schedule.opening();
-    open((work) => this.#runExclusive(work)).then(this.#opening.resolve, this.#opening.reject);
+    open().then(this.#opening.resolve, this.#opening.reject);
     this.#run()
       .then(
         (dueAt) => schedule.closed(dueAt),
@@ -125,7 +125,9 @@ export class AwakeAgent {
 
   /** Closes the agent when the app's running handler has ended, so that it can rest, or another instance of its object can open it. */
   giveWay(): void {
-    void this.#runExclusive(async () => this.#closing.abort(GAVE_WAY));
+    const close = () => this.#closing.abort(GAVE_WAY);
+    if (this.#handling === undefined) close();
+    else void this.#handling.promise.then(close);
   }
 
   /** Passes the stored webhooks to the endpoint, in the background. */
@@ -154,19 +156,14 @@ export class AwakeAgent {
   }
 
   /** Pending webhooks go before maintenance. If the agent cannot open or subscribe, `#run` reports that. */
-  async #dueMaintenance(): Promise<MaintenanceRunner | SlicedJob | undefined> {
-    const opened = await this.#opened;
-    const { endpoint, webhook, upkeep, extension } = opened;
+  async #dueMaintenance(): Promise<MaintenanceRunner | Upkeep | undefined> {
+    const { endpoint, webhook, upkeep } = await this.#opened;
     // Expected: the failure of `enablePush`, which `#run` meets and reports too.
     await Promise.allSettled([this.#webhookFlush.idle(), endpoint.enablePush(webhook)]);
-    const maintenance = this.#maintenanceOf(opened);
+    const maintenance = new MaintenanceRunner(this.#storage, cacheOf(endpoint));
     const isDue = endpoint.state.connection.state !== "offline" && (await maintenance.dueAt()) <= Date.now();
     if (isDue) return maintenance;
-    return [extension.upkeep, upkeep].find((job) => job.dueAt() <= Date.now());
-  }
-
-  #maintenanceOf({ endpoint, extension }: Opened): MaintenanceRunner {
-    return new MaintenanceRunner(this.#storage, cacheOf(endpoint), () => extension.waitingSince());
+    return upkeep.dueAt() <= Date.now() ? upkeep : undefined;
   }
 
   async #flushWebhooks(): Promise<void> {
@@ -185,32 +182,30 @@ export class AwakeAgent {
 
   /** Returns when the next opening is due, if no webhook comes. */
   async #run(): Promise<number> {
-    const app = this.#app;
     const closing = this.#closing;
     let opened: Opened | undefined;
     let serving: Promise<void> | undefined;
     try {
       opened = await this.#opened;
-      const { endpoint, webhook, upkeep, extension } = opened;
+      const { endpoint, webhook, upkeep } = opened;
       // Subscribes in the background. `#quiet` repeats the call before closing, and reports a failure.
       endpoint
         .enablePush(webhook)
         .catch((error: unknown) => endpoint.log.debug("webhook not registered", errorFields(error)));
-      extension.start();
-      void reportLimits(opened, app);
-      const server = (this.#server = this.#serverFor(opened, app, closing.signal));
+      void reportLimits(opened, this.#app);
+      const server = (this.#server = this.#serverFor(opened));
       serving = server.run().then(() => {
         if (!closing.signal.aborted) throw new Error("the app has closed the agent's endpoint");
       });
       serving.catch((error: unknown) => closing.abort(error));
-      do await extension.queue.handleAll();
-      while (!((await this.#waitForWork(opened, closing.signal)) === "none" && this.#isIdle()));
+      let isQuiet: boolean;
+      do isQuiet = await this.#waitForQuiet(opened);
+      while (!isQuiet || !this.#isIdle());
       closing.signal.throwIfAborted();
       closing.abort();
       await serving;
-      const maintenanceAt = await this.#maintenanceOf(opened).dueAt();
-      const upkeepAt = Math.min(upkeep.dueAt(), extension.upkeep.dueAt());
-      return Math.min(maintenanceAt, upkeepAt, await extension.queue.dueAt(), await cacheOf(endpoint).unloadAll());
+      const maintenanceAt = await new MaintenanceRunner(this.#storage, cacheOf(endpoint)).dueAt();
+      return Math.min(maintenanceAt, upkeep.dueAt(), await cacheOf(endpoint).unloadAll());
     } finally {
       closing.abort();
       if (serving !== undefined) await settlementOf(serving);
@@ -218,15 +213,12 @@ export class AwakeAgent {
     }
   }
 
-  #serverFor({ parts, budget, extension }: Opened, app: App, signal: AbortSignal): Server {
-    const guard = new CrashLoopGuard(this.#storage);
-    const ofTheApp: MessageHandler = (message, context) => guard.run(context.id, () => app.onMessage(message, context));
-    return new Server(parts, (message, context) => (extension.handlerFor(message) ?? ofTheApp)(message, context), {
-      signal,
+  #serverFor({ parts, budget }: Opened): Server {
+    return new Server(parts, (message, context) => this.#handle(message, context), {
+      signal: this.#closing.signal,
       firstRetryMs: FIRST_RETRY_MS,
-      runExclusive: (work) => this.#runExclusive(work),
       replies: budget,
-      onError: app.onError,
+      onError: this.#app.onError,
       onEvent: ({ kind }) => {
         if (kind !== "acknowledged") return;
         this.#schedule.provedStable();
@@ -235,25 +227,30 @@ export class AwakeAgent {
     });
   }
 
-  /** A FIFO mutex around the app's handlers. Both loops queue here, so messages and the extension's work alternate. */
-  #runExclusive<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#lastHandler.then(work);
-    this.#lastHandler = settlementOf(result);
-    return result;
+  /** The server makes one such call at a time. */
+  async #handle(message: Message, context: MessageContext): Promise<Reply> {
+    const handling = (this.#handling = new Deferred());
+    try {
+      const reply = new CrashLoopGuard(this.#storage).run(context.id, () => this.#app.onMessage(message, context));
+      return await abortable(reply, context.signal);
+    } finally {
+      this.#handling = undefined;
+      handling.resolve();
+    }
   }
 
-  /** Resolves with `none` if the agent may close. Throws if it has waited long for the deployment, or the reason of `closing`. */
-  async #waitForWork(opened: Opened, closing: AbortSignal): Promise<"none" | "maybe"> {
+  /** `#quiet` with a deadline. Throws if the agent has waited long for the deployment, or is closing. */
+  async #waitForQuiet(opened: Opened): Promise<boolean> {
+    const closing = this.#closing.signal;
     const waiting = linkedController(closing);
     const { signal } = waiting;
     const cancel = startTimer(() => waiting.abort(), OFFLINE_WAIT_MS_MAX);
     try {
-      const arrival = opened.extension.queue.arrival().then(() => "maybe" as const);
-      return await abortable(Promise.race([arrival, this.#quiet(opened, signal)]), signal);
+      return await abortable(this.#quiet(opened, signal), signal);
     } catch (error) {
       if (!signal.aborted || closing.aborted) throw error;
       const { connection, limits } = opened.endpoint.state;
-      if (this.#isWorking() || (connection.state === "online" && limits.length === 0)) return "maybe";
+      if (this.#isWorking() || (connection.state === "online" && limits.length === 0)) return false;
       const why = limits[0] ? `refuses it at the limit ${limits[0].category}` : `is away: ${connection.detail}`;
       throw new Error(`the agent closes with work left, because the deployment ${why}`);
     } finally {
@@ -262,20 +259,19 @@ export class AwakeAgent {
     }
   }
 
-  /** Waits for the idle timeout. Resolves with `none` if no work has come and the webhook is subscribed to every topic. */
-  async #quiet({ endpoint, webhook }: Opened, signal: AbortSignal): Promise<"none" | "maybe"> {
+  /** Waits for the idle timeout. Resolves with `true` if no work has come and the webhook is subscribed to every topic. */
+  async #quiet({ endpoint, webhook }: Opened, signal: AbortSignal): Promise<boolean> {
     await sleepOrThrow(this.#isWorking() ? QUIET_MS : this.#lastActiveAt + QUIET_MS - Date.now(), signal);
-    // Under constant traffic `settled` never resolves, and a retry in the extension's queue must not wait for it.
-    if (!this.#isIdle()) return "maybe";
+    if (!this.#isIdle()) return false;
     await endpoint.settled({ quietMs: QUIET_MS, signal });
-    if (!this.#isIdle()) return "maybe";
+    if (!this.#isIdle()) return false;
     // Waits until every topic that is read has its subscription.
     await endpoint.enablePush(webhook).catch((thrown: unknown) => {
       // The deployment has no room for the webhook itself. The periodic sweep (`maintenance.ts`) still finds new envelopes.
       if (!hasCode(thrown, "resource-exhausted")) throw thrown;
       this.#app.onError(thrown);
     });
-    return "none";
+    return true;
   }
 
   #isWorking(): boolean {

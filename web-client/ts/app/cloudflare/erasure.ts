@@ -8,7 +8,6 @@
 import type { ObjectStorage } from "../../endpoint/index.js";
 import type { ClientParts } from "../parts.js";
 import { forgetCounted } from "../users/judge.js";
-import type { ErasureShare, OpenExtension } from "./extension.js";
 import { StoredLineage } from "./lineage.js";
 import type { ReplyBudget } from "./reply_budget.js";
 import type { Erased, Erasure } from "./rules/erasure.js";
@@ -19,28 +18,23 @@ const AT_ONCE = 32;
 interface OpenAgent {
   readonly parts: ClientParts;
   readonly budget: ReplyBudget;
-  readonly extension: OpenExtension;
 }
 
-export function eraseUser(storage: ObjectStorage, agent: OpenAgent, erasure: Erasure): Promise<Erased> {
-  return agent.extension.erase(erasure, async (share) => {
-    const forgotten = await forgetConversations(agent.parts, erasure, share);
-    if (!forgotten.isDone) return forgotten;
-    agent.budget.forget(erasure.user);
-    // A former agent's store never opens again, so it can only go as a whole. A mistyped id must not cost it.
-    const lineage = new StoredLineage(storage);
-    const isKnown = erasure.devices.length > 0 || share.knowsUser();
-    if (!isKnown || lineage.deletionDueAt === Infinity) return forgotten;
-    lineage.deleteSome();
-    return { ...forgotten, isDone: false };
-  });
+export async function eraseUser(storage: ObjectStorage, agent: OpenAgent, erasure: Erasure): Promise<Erased> {
+  const forgotten = await forgetConversations(agent.parts, erasure);
+  if (!forgotten.isDone) return forgotten;
+  agent.budget.forget(erasure.user);
+  // A former agent's store never opens again, so it can only go as a whole. A mistyped id, which has no devices, must not cost it.
+  const lineage = new StoredLineage(storage);
+  if (erasure.devices.length === 0 || lineage.deletionDueAt === Infinity) return forgotten;
+  lineage.deleteSome();
+  return { ...forgotten, isDone: false };
 }
 
 /** The last call also deletes her list of devices. */
 async function forgetConversations(
   { endpoint, directory }: ClientParts,
   { user, devices: listed }: Erasure,
-  share: ErasureShare,
 ): Promise<Erased> {
   const stored = (await directory.stored(user))?.map(({ agent }) => agent) ?? [];
   // A restored Registry lacks the devices that are younger than its backup, and so does a list that was stored since.
@@ -52,14 +46,11 @@ async function forgetConversations(
     const owner = await directory.storedUserOf(device);
     if (owner !== undefined && owner !== user) continue;
     if (conversations === AT_ONCE) return { isDone: false, conversations };
-    await share.clear(device);
     await endpoint.forget(device);
     await forgetCounted(endpoint, device);
     await directory.forgetDevice(device);
     if (owner !== undefined) conversations += 1;
   }
-  // Until her conversations were gone, a reply could still wait for her devices.
-  await share.clear(user);
   await directory.forgetUser(user);
   return { isDone: true, conversations };
 }

@@ -6,7 +6,6 @@
  * `app/cloudflare/rules/succession.ts`.
  */
 import { type ObjectStorage, shrinkStore } from "../../endpoint/index.js";
-import type { AgentAddress } from "../../rules/types.js";
 import {
   deletionDueAt,
   type Lineage,
@@ -26,25 +25,9 @@ export class StoredLineage {
     this.#storage = storage;
   }
 
-  /** `false` in an object of an earlier release, until its agent has opened. */
-  get exists(): boolean {
-    return this.#read() !== undefined;
-  }
-
-  /** The agent that has opened last. */
-  get current(): AgentAddress | undefined {
-    const name = this.#read()?.current?.name;
-    return name === undefined ? undefined : `agent:${name}`;
-  }
-
-  /** The names of the agents that have run here before. */
-  get former(): readonly string[] {
-    return this.#read()?.former ?? [];
-  }
-
-  /** Call it in a new object. */
-  create(): void {
-    this.#storage.kv.put(KEY, NO_LINEAGE);
+  /** The name of the agent that has opened last. */
+  get currentName(): string | undefined {
+    return this.#read().current?.name;
   }
 
   /** @throws `wrong-store` */
@@ -54,7 +37,7 @@ export class StoredLineage {
 
   /** Returns whether the agent has opened for the first time. */
   opened(agent: NamedStore, now: number): boolean {
-    const lineage = this.#read() ?? NO_LINEAGE;
+    const lineage = this.#read();
     if (lineage.current?.name === agent.name) return false;
     this.#storage.kv.put(KEY, withOpened(lineage, agent, now));
     return true;
@@ -62,18 +45,18 @@ export class StoredLineage {
 
   /** In milliseconds since the epoch; `Infinity` if no former store is left. */
   get deletionDueAt(): number {
-    return deletionDueAt(this.#read() ?? NO_LINEAGE, this.#storage.sql.databaseSize);
+    return deletionDueAt(this.#read(), this.#storage.sql.databaseSize);
   }
 
   /** Deletes a part of the oldest former store. */
   deleteSome(): void {
     const lineage = this.#read();
-    const oldest = lineage?.formerStores[0];
-    if (lineage && oldest && shrinkStore(this.#storage, oldest.prefix) === "gone")
+    const oldest = lineage.formerStores[0];
+    if (oldest && shrinkStore(this.#storage, oldest.prefix) === "gone")
       this.#storage.kv.put(KEY, withoutOldestStore(lineage));
   }
 
-  #read(): Lineage | undefined {
-    return this.#storage.kv.get<Lineage>(KEY);
+  #read(): Lineage {
+    return this.#storage.kv.get<Lineage>(KEY) ?? NO_LINEAGE;
   }
 }

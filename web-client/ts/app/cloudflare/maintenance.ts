@@ -13,7 +13,6 @@ import {
   nextSlice,
   type MaintenanceState,
   maintenanceDueAt,
-  type MaintenanceFacts,
 } from "./rules/maintenance.js";
 
 /** "patrol" is the stored name of the maintenance state. */
@@ -27,39 +26,32 @@ export const restartMaintenance = ({ kv }: ObjectStorage): void => void kv.delet
 
 export class MaintenanceRunner {
   readonly #kv: ObjectStorage["kv"];
-  /** Since when the agent has been waiting for somebody's post. The sweep then runs hourly. */
-  readonly #waitingSince: () => Promise<number>;
   readonly #cache: ConversationCache;
 
-  constructor({ kv }: ObjectStorage, cache: ConversationCache, waitingSince: () => Promise<number>) {
+  constructor({ kv }: ObjectStorage, cache: ConversationCache) {
     this.#kv = kv;
-    this.#waitingSince = waitingSince;
     this.#cache = cache;
   }
 
   /** When the next slice is due, in milliseconds since the epoch. */
   async dueAt(): Promise<number> {
-    return maintenanceDueAt(this.#stored(), await this.#facts());
+    return maintenanceDueAt(this.#stored(), await this.#cache.round());
   }
 
   /** Runs a slice, if one is due. */
   async slice(): Promise<void> {
-    const facts = await this.#facts();
+    const round = await this.#cache.round();
     const state = this.#stored();
-    const slice = nextSlice(state, facts, Date.now());
+    const slice = nextSlice(state, round, Date.now());
     if (slice === undefined) return;
     this.#kv.put(KEY, beforeSlice(state, Date.now()));
     let next: string | undefined = slice.after;
     for (let step = 0; step < STEPS[slice.job] && next !== undefined; step++)
       next = await this.#cache.step(slice.job, next);
-    this.#kv.put(KEY, afterSlice(state, slice, next, facts.round, Date.now()));
+    this.#kv.put(KEY, afterSlice(state, slice, next, round, Date.now()));
   }
 
   #stored(): MaintenanceState {
     return this.#kv.get<MaintenanceState>(KEY) ?? NEVER_MAINTAINED;
-  }
-
-  async #facts(): Promise<MaintenanceFacts> {
-    return { round: await this.#cache.round(), waitingSince: await this.#waitingSince() };
   }
 }

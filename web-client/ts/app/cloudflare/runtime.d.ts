@@ -1,8 +1,6 @@
 // The parts of Cloudflare's runtime that this folder imports. This file is not in the package: an app has the runtime's own types.
 
 declare module "cloudflare:workers" {
-  export const env: Readonly<Record<string, unknown>>;
-
   export abstract class DurableObject<Env> {
     /** @internal The generated API reference leaves it out, because an app sees the real type. */
     protected ctx: {

@@ -1,6 +1,6 @@
 /**
  * A Durable Object has one alarm, and can be reset at any time. This class always keeps that alarm set, so that no reset can leave the
- * agent asleep for good. The agent is *open* while its endpoint runs. The *extension* is the work that a subclass adds.
+ * agent asleep for good. The agent is *open* while its endpoint runs.
  *
  * | The agent | The next alarm |
  * |---|---|
@@ -8,7 +8,7 @@
  * | has run a time slice of maintenance | now, because each alarm has its own limit of CPU time |
  * | has closed, and a webhook has come since | now |
  * | has failed | after an exponential backoff |
- * | has closed | when a conversation, maintenance or work of the extension is due; that is within a day |
+ * | has closed | when a conversation or maintenance is due; that is within a day |
  * | has closed or failed, and is at rest | none, until the app starts it again |
  */
 import type { ObjectStorage } from "../../endpoint/index.js";
@@ -30,13 +30,11 @@ interface Stored {
 
 export class Schedule {
   readonly #storage: ObjectStorage;
-  readonly #extensionDueAt: () => number;
   /** Whether a webhook has arrived since the agent began to close. */
   #hasPendingWebhook = false;
 
-  constructor(storage: ObjectStorage, extensionDueAt = () => Infinity) {
+  constructor(storage: ObjectStorage) {
     this.#storage = storage;
-    this.#extensionDueAt = extensionDueAt;
   }
 
   /** A webhook has come while the agent is closing or closed. */
@@ -93,9 +91,7 @@ export class Schedule {
   #sleepUntil(failures: number, dueAt: number): void {
     this.#write({ unclosed: 0, failures });
     if (this.#isResting()) return void this.#storage.deleteAlarm();
-    this.#setAlarm(
-      this.#hasPendingWebhook ? Date.now() : Math.max(Math.min(dueAt, this.#extensionDueAt()), Date.now()),
-    );
+    this.#setAlarm(this.#hasPendingWebhook ? Date.now() : Math.max(dueAt, Date.now()));
   }
 
   #isResting(): boolean {
@@ -106,10 +102,8 @@ export class Schedule {
     return this.#storage.kv.get<Stored>(KEY) ?? { unclosed: 0, failures: 0 };
   }
 
-  #write(change: Partial<Stored>): Stored {
-    const stored = { ...this.#read(), ...change };
-    this.#storage.kv.put(KEY, stored);
-    return stored;
+  #write(change: Partial<Stored>): void {
+    this.#storage.kv.put(KEY, { ...this.#read(), ...change });
   }
 
   #setAlarm(atMs: number): void {

@@ -6,14 +6,13 @@
 import type { Clock, ObjectStorage } from "../../endpoint/index.js";
 import { fillingUp, reportDueAt } from "../../rules/object/capacity.js";
 import { HOUR_MS } from "../../rules/util/time.js";
-import type { SlicedJob } from "./extension.js";
 import { StoredLineage } from "./lineage.js";
 
 /** When the app was last warned. */
 const REPORTED_KEY = "conclave.filling";
 
 /** The agent makes a new instance each time it wakes. */
-export class Upkeep implements SlicedJob {
+export class Upkeep {
   readonly #storage: ObjectStorage;
   readonly #clock: Clock;
   readonly #onError: (error: unknown) => void;

@@ -20,10 +20,12 @@ import { userOfKey } from "../users/directory.js";
 import type { Judge } from "../users/judge.js";
 import { Replier } from "./reply.js";
 import { type Job, type Rank, type Step, FairScheduler } from "./rules/fair_scheduler.js";
-import { HANDLING_MS_MAX, withTimeout } from "./timeout.js";
 import type { MessageHandler, ServeEvent, ServeOptions } from "./types.js";
 
 const FIRST_RETRY_MS = 1_000;
+
+/** How long the app may take for one message, unless it chooses another limit. */
+const HANDLING_MS_MAX = 300_000;
 
 const LOG_LEVELS: Record<ServeEvent["kind"], Level> = {
   acknowledged: "debug",
@@ -32,9 +34,6 @@ const LOG_LEVELS: Record<ServeEvent["kind"], Level> = {
   "reply-dropped": "error",
   failed: "error",
 };
-
-/** Runs a handler under the `AgentObject`'s mutex. The handler's timeout begins when it has the lock. */
-export type RunExclusive = <T>(work: () => Promise<T>) => Promise<T>;
 
 interface ServerParts {
   readonly endpoint: Endpoint;
@@ -46,14 +45,13 @@ interface ServerParts {
 /** The internal options that only an `AgentObject` sets. */
 interface Hosting {
   readonly firstRetryMs?: number;
-  readonly runExclusive?: RunExclusive;
   /** Gets the error of each event but `dropped`, with the ids for the log. */
   readonly onError?: (error: unknown, ids: Fields) => void;
   /** Limits the replies that one party can cause. */
   readonly replies?: {
     /** Why the party's messages must wait, if they must. */
     refusal(party: string): string | undefined;
-    charge(party: string, kind: "message", reply: Content): void;
+    charge(party: string, reply: Content): void;
   };
 }
 
@@ -220,23 +218,28 @@ export class Server {
   }
 
   /** Calls the app. This step occupies one of the `concurrency` slots, so it avoids the network. */
-  #handle(work: Work): Promise<Next> {
-    const { runExclusive = (run) => run(), timeoutMs = HANDLING_MS_MAX } = this.#options;
+  async #handle(work: Work): Promise<Next> {
     const endpoint = this.#endpoint;
     const { id, from } = work;
-    return runExclusive(async (): Promise<Next> => {
-      // While the message waited for its turn, it may have been acknowledged, or its sender blocked, retired or suspended.
-      const delivery = await this.#reader.reread(work);
-      if (delivery === undefined || delivery.standing === "blocked") return "check";
-      const { standing, message, acknowledge } = delivery;
-      const stored = isUser(from) ? await this.#judge.check(message.address, message, Infinity) : undefined;
-      if (stored !== undefined && stored.device !== "ok") return "check";
+    // While the message waited for its turn, it may have been acknowledged, or its sender blocked, retired or suspended.
+    const delivery = await this.#reader.reread(work);
+    if (delivery === undefined || delivery.standing === "blocked") return "check";
+    const { standing, message, acknowledge } = delivery;
+    const stored = isUser(from) ? await this.#judge.check(message.address, message, Infinity) : undefined;
+    if (stored !== undefined && stored.device !== "ok") return "check";
 
-      endpoint.log.debug("handler called", { conversation: message.address, post: work.post });
-      const handle = (signal: AbortSignal) => this.#handler(message, { id, from, standing, signal });
-      const reply = await withTimeout(endpoint.clock, "the handler", handle, timeoutMs, this.#ending.signal);
-      return end(work, { acknowledge, replier: new Replier(endpoint, this.#writer, message, reply) });
-    });
+    endpoint.log.debug("handler called", { conversation: message.address, post: work.post });
+    const reply = await this.#withTimeout(async (signal) => this.#handler(message, { id, from, standing, signal }));
+    return end(work, { acknowledge, replier: new Replier(endpoint, this.#writer, message, reply) });
+  }
+
+  /** A handler may never return, so this rejects at the deadline even if `handle` ignores its signal. */
+  #withTimeout<T>(handle: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    const ending = this.#ending.signal;
+    ending.throwIfAborted();
+    const ms = this.#options.timeoutMs ?? HANDLING_MS_MAX;
+    const late = () => new Error(`the handler took longer than ${ms / 1000} s`);
+    return this.#endpoint.clock.withDeadline({ ms, late }, ending, (signal) => abortable(handle(signal), signal));
   }
 
   async #finish(work: Work): Promise<Next> {
@@ -244,7 +247,7 @@ export class Server {
     try {
       await ending?.replier?.send({
         signal: this.#ending.signal,
-        onStored: (content) => this.#options.replies?.charge(from, "message", content),
+        onStored: (content) => this.#options.replies?.charge(from, content),
         onDropped: (error) => this.#emit(work, { kind: "reply-dropped", id, sender, error }),
       });
     } catch (thrown) {

@@ -14,10 +14,7 @@ import { quoted, type RunSql, writeTable } from "../host/sql_tables.js";
 /** A pack of this size takes no further row. A larger one would waste less, but each write rewrites the whole pack. */
 const FULL_BYTES = 16 * 1024;
 
-/**
- * Begins every pack, and names its version. Then each row follows as its key and its value, both with their length in front.
- * A value outside a pack is a record of a conversation. It begins with a hash, so nobody can make one that begins like this.
- */
+/** Begins every pack, and names its version. Then each row follows as its key and its value, both with their length in front. */
 const MAGIC = new TextEncoder().encode("conclave/pack/v1");
 
 const LENGTH_BYTES = 4;
@@ -73,7 +70,7 @@ function findPack(run: RunSql, table: string, key: Key): Pack | undefined {
   return run(floor, encodeKey(key.slice(0, 1)), encodeKey(key)).map(toPack)[0];
 }
 
-/** A value that is no pack counts as one row. It is from before packs, or it is damaged: the engine then quarantines its conversation. */
+/** A damaged pack counts as one row, so that the engine quarantines its conversation and still reads the others. */
 function toPack(row: Record<string, unknown>): Pack {
   const key = row["key"] as Uint8Array;
   const value = row["value"] as Uint8Array;

@@ -4,54 +4,44 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { afterSlice, beforeSlice, NEVER_MAINTAINED, nextSlice, maintenanceDueAt } from "./maintenance.ts";
 
-const HOUR_MS = 3_600_000;
-const DAY_MS = 24 * HOUR_MS;
+const DAY_MS = 86_400_000;
 const START = 20_000 * DAY_MS + 1_000;
 
 /** An agent each of whose jobs takes two slices. */
 class Agent {
   now = START;
-  facts = { round: 1, waitingSince: Infinity };
+  round = 1;
   state = NEVER_MAINTAINED;
 
   /** Runs the slices that are due, and returns their names. */
   run(most = Infinity) {
     const names = [];
-    for (let slice; names.length < most && (slice = nextSlice(this.state, this.facts, this.now)); ) {
+    for (let slice; names.length < most && (slice = nextSlice(this.state, this.round, this.now)); ) {
       names.push(`${slice.job} ${slice.after}`.trim());
-      this.state = afterSlice(this.state, slice, slice.after ? undefined : "m", this.facts.round, this.now);
+      this.state = afterSlice(this.state, slice, slice.after ? undefined : "m", this.round, this.now);
     }
     return names;
   }
 
   sleep() {
-    this.now = maintenanceDueAt(this.state, this.facts);
+    this.now = maintenanceDueAt(this.state, this.round);
     return this;
   }
 }
 
-test("an agent without open requests sweeps daily, and scrubs after every seventh sweep", () => {
+test("an agent sweeps daily, and scrubs after every seventh sweep", () => {
   const agent = new Agent();
   assert.deepEqual(agent.run(), ["sweep", "sweep m", "scrub", "scrub m"]);
   const slices = Array.from({ length: 7 }, () => agent.sleep().run().length);
   assert.deepEqual([slices, agent.now], [[2, 2, 2, 2, 2, 2, 4], START + 7 * DAY_MS]);
 });
 
-test("an open request causes a sweep at each full hour, and none when it is made", () => {
-  const agent = new Agent();
-  agent.run();
-  agent.facts.waitingSince = agent.now += 5 * HOUR_MS;
-  assert.deepEqual(agent.run(), []);
-  for (const hour of [6, 7])
-    assert.deepEqual([agent.sleep().run().length, agent.now], [2, START - 1_000 + hour * HOUR_MS]);
-});
-
 test("a new round of subscriptions begins the sweep again at once, and a scrub then goes on", () => {
   const agent = new Agent();
   agent.run(3);
-  agent.facts.round = 2;
+  agent.round = 2;
   assert.deepEqual(agent.run(1), ["sweep"]);
-  agent.facts.round = 3;
+  agent.round = 3;
   assert.deepEqual(agent.run(), ["sweep", "sweep m", "scrub m"]);
 });
 

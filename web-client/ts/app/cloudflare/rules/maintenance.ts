@@ -2,11 +2,12 @@
  * Each wake of an `AgentObject` costs money, and each alarm has limited CPU time. So its two maintenance jobs run seldom, and in time
  * slices. This file decides which slice is due. Does no I/O. Start at `nextSlice`.
  *
- * - The *sweep* finds the envelopes whose webhooks were lost, and renews the subscriptions. It runs daily, and hourly while the agent
- *   waits for somebody's post.
+ * - The *sweep* finds the envelopes whose webhooks were lost, and renews the subscriptions. It runs daily.
  * - The *scrub* verifies the whole store. It follows a sweep once a week, so the agent need not wake for it.
+ *
+ * A `round` is a generation number. It changes when all push subscriptions must be made again, such as after a restore of the backend.
  */
-import { DAY_MS, HOUR_MS } from "../../../rules/util/time.js";
+import { DAY_MS } from "../../../rules/util/time.js";
 
 const SCRUB_EVERY_MS = 7 * DAY_MS;
 
@@ -31,32 +32,20 @@ export interface MaintenanceState {
   readonly pausedUntil: number;
 }
 
-/** What the open agent knows. */
-export interface MaintenanceFacts {
-  /** A generation number. It changes when all push subscriptions must be made again, such as after a restore of the backend. */
-  readonly round: number;
-  /** Since when the agent has been waiting for somebody's post; `Infinity` if it waits for none. */
-  readonly waitingSince: number;
-}
-
 export const NEVER_MAINTAINED: MaintenanceState = { sweptAt: 0, scrubbedAt: 0, underWay: {}, pausedUntil: 0 };
 
-function sweepDueAt({ round, sweptAt, underWay }: MaintenanceState, facts: MaintenanceFacts): number {
-  if (round !== facts.round || underWay.sweep !== undefined) return 0;
-  // At the full hour, so that one wake at midnight also serves the daily work of a subclass such as `ApprovalAgent`.
-  const hourly = (Math.floor(Math.max(sweptAt, facts.waitingSince) / HOUR_MS) + 1) * HOUR_MS;
-  return Math.min(hourly, sweptAt + DAY_MS);
-}
+const sweepDueAt = (state: MaintenanceState, round: number): number =>
+  state.round !== round || state.underWay.sweep !== undefined ? 0 : state.sweptAt + DAY_MS;
 
 /** When the next slice is due. */
-export const maintenanceDueAt = (state: MaintenanceState, facts: MaintenanceFacts): number =>
-  Math.max(state.underWay.scrub === undefined ? sweepDueAt(state, facts) : 0, state.pausedUntil);
+export const maintenanceDueAt = (state: MaintenanceState, round: number): number =>
+  Math.max(state.underWay.scrub === undefined ? sweepDueAt(state, round) : 0, state.pausedUntil);
 
 /** A sweep interrupts a scrub, because somebody may be waiting for it. */
-export function nextSlice(state: MaintenanceState, facts: MaintenanceFacts, now: number): Slice | undefined {
-  if (now < maintenanceDueAt(state, facts)) return undefined;
-  if (now < sweepDueAt(state, facts)) return { job: "scrub", after: state.underWay.scrub ?? "" };
-  return { job: "sweep", after: (state.round === facts.round && state.underWay.sweep) || "" };
+export function nextSlice(state: MaintenanceState, round: number, now: number): Slice | undefined {
+  if (now < maintenanceDueAt(state, round)) return undefined;
+  if (now < sweepDueAt(state, round)) return { job: "scrub", after: state.underWay.scrub ?? "" };
+  return { job: "sweep", after: (state.round === round && state.underWay.sweep) || "" };
 }
 
 /** Counts a slice as failed before it begins. So one that resets the object also waits for its next attempt. */

@@ -6,9 +6,9 @@ import { DAY_MS } from "../../../rules/util/time.js";
 
 /**
  * The bytes of one day. A *party* is a user or an agent that writes to this one. When all parties together have used theirs, each may still
- * use its `reserve`. The agent pays from `own` for the posts that no other party has caused.
+ * use its `reserve`.
  */
-export const REPLY_BYTES = { party: 16 << 20, all: 128 << 20, reserve: 64 << 10, own: 128 << 20 };
+export const REPLY_BYTES = { party: 16 << 20, all: 128 << 20, reserve: 64 << 10 };
 
 /** The protocol publishes a content three times (early copy, proposal and signed record), and adds signatures and votes. */
 const POST = { copies: 3, overheadBytes: 4_096 };
@@ -36,14 +36,4 @@ export function usedUpBudget(
 ): "party" | "all" | undefined {
   if (usedToday(own, now) >= REPLY_BYTES.party) return "party";
   return usedToday(all, now) >= REPLY_BYTES.all && usedToday(own, now) >= REPLY_BYTES.reserve ? "all" : undefined;
-}
-
-/** Whether the quota that pays for a post has room for it. A post that may overdraw the budget is allowed up to twice the limit. */
-export function allowsPost(
-  usage: DailyUsage | undefined,
-  post: { mayOverdraw: boolean; isOwn: boolean },
-  now: number,
-): boolean {
-  const bytesMax = post.isOwn ? REPLY_BYTES.own : REPLY_BYTES.party;
-  return usedToday(usage, now) < (post.mayOverdraw ? 2 * bytesMax : bytesMax);
 }

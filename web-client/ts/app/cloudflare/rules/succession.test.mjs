@@ -25,11 +25,6 @@ test("an agent keeps its store, whatever `formerly` says later", () => {
   assert.notEqual(second.current.prefix, first.current.prefix);
 });
 
-test("an object of an earlier release gets no successor while its receipts are in the agent's store", () => {
-  assert.throws(() => storeFor(undefined, "shop-2", ["shop"]), /once without `formerly`/);
-  assert.equal(storeFor(undefined, "shop", []).prefix, "");
-});
-
 test("a former store goes after 30 days, or when the successor needs its room", () => {
   assert.equal(deletionDueAt(first, 9e9), Infinity);
   assert.equal(deletionDueAt(second, 8e9), 5 + 30 * DAY_MS);

@@ -39,14 +39,12 @@ export function parseFormerly(name: string, given: unknown = []): readonly strin
 }
 
 /**
- * Chooses the store to open. It changes nothing, so a mistyped option destroys nothing. `lineage` is `undefined` in an object of an
- * earlier release.
+ * Chooses the store to open. It changes nothing, so a mistyped option destroys nothing.
  *
  * @throws `wrong-store`
  */
-export function storeFor(lineage: Lineage | undefined, name: string, formerly: readonly string[]): NamedStore {
+export function storeFor({ current, former }: Lineage, name: string, formerly: readonly string[]): NamedStore {
   const refusal = (message: string) => new ConclaveError("wrong-store", message);
-  const { current, former } = lineage ?? NO_LINEAGE;
   if (current?.name === name) return current;
   if (former.includes(name))
     throw refusal(`${name} has a successor, and never opens again: deploy with the name ${current?.name}`);
@@ -56,10 +54,7 @@ export function storeFor(lineage: Lineage | undefined, name: string, formerly: r
         `cannot be undone and loses its unfinished work, add \`formerly: ["${current.name}"]\` to its options`,
     );
   // An object's first agent has no prefix.
-  if (formerly.length === 0) return { name, prefix: "" };
-  if (lineage === undefined)
-    throw refusal("an earlier release has written this object: run this release once without `formerly`");
-  return { name, prefix: `${name}/` };
+  return { name, prefix: formerly.length === 0 ? "" : `${name}/` };
 }
 
 /** Records an agent that has opened. Only now does its predecessor end. */
@@ -92,6 +87,6 @@ export const nameTaken = (name: string, cause: unknown): ConclaveError =>
     "name-taken",
     `the name ${name} belongs to a key that this object does not have. If you have changed the name in \`getByName\`, change it back. ` +
       `If the storage was lost, suspend that name, and start a successor: return a new \`name\` from \`options\`, with "${name}" and all ` +
-      "earlier names in `formerly`. If the object kept receipts, then restore them from a backup",
+      "earlier names in `formerly`",
     { cause },
   );
