@@ -29,7 +29,7 @@ const OBJECTS = /^objects keep their storage in (.+)\n/m;
 /** Variables for a test that intercepts or counts an endpoint's publishes or lookups. They would travel on its WebSocket. */
 export const CALLS_OVER_HTTP = { CONCLAVE_SOCKET_CALLS: "0" };
 
-/** The option for tests of approvals, views and logins. Several of their faults did not show on loopback. */
+/** The option for tests of views and logins. Several of their faults did not show on loopback. */
 export const DELAYED = { tripMs: 50 };
 
 /**
@@ -132,11 +132,6 @@ export class Deployment {
   /** Everything the deployment has written to its log. */
   get log() {
     return Buffer.concat(this.#log).toString();
-  }
-
-  /** The gateway's process id. */
-  get gatewayPid() {
-    return childrenOf(this.#process.pid).find(({ command }) => command.includes("conclave-gate"))?.pid;
   }
 
   /** The process ids of the runtime behind the port. Starts no `ps`, so it suits polling. */

@@ -120,7 +120,7 @@ const PACKED = 0x80;
  * The content of an envelope with one packed message, of a kind that has no hint (decision 0055).
  * @param {string} message
  */
-export function packed(message) {
+function packed(message) {
   const form = join([PACKED], pack(Buffer.from(message), LAYERS));
   const length = Buffer.alloc(4);
   length.writeUInt32BE(form.length);
