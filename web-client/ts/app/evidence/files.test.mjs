@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { createCipheriv, createHash, randomBytes } from "node:crypto";
 import { test } from "node:test";
-import { filesFinding, filesIn, matchFiles } from "./files.ts";
+import { filesFinding, matchFiles } from "./files.ts";
 import { reportMessages } from "./messages.ts";
 import { contentText, readContent, readFiles, safeFileName } from "../../index.ts";
 
@@ -93,7 +93,7 @@ test("only files that match every post's part are fully supported", async () => 
   const annex = new File(["annex"], "other name.pdf");
   const honest = postsOf([partOf("pay 5")], [{ type: "text", text: "and" }, partOf("annex")]);
   const judge = async (posts, ...supplied) => {
-    const matching = await matchFiles(filesIn(posts), supplied);
+    const matching = await matchFiles(posts, supplied);
     return [filesFinding(matching)[0]?.support, ...matching.files.map(({ status }) => status)];
   };
   assert.deepEqual(await judge(postsOf([{ type: "text", text: "none" }])), [undefined]);
@@ -102,7 +102,7 @@ test("only files that match every post's part are fully supported", async () => 
   const forged = new File(["pay 9"], "contract.pdf");
   assert.deepEqual(await judge(honest, contract, annex, forged), ["none", "matches", "matches"]);
   assert.match(
-    (await matchFiles(filesIn(honest), [annex])).files[1].text,
+    (await matchFiles(honest, [annex])).files[1].text,
     /"other name.pdf". The message gives it another name/,
   );
 

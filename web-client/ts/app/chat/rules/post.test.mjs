@@ -32,7 +32,7 @@ test("a reply names its post, unless that stands right above", () => {
 test("a yes that names an older post than the one above it is marked", () => {
   const [first, second] = ["A", "B"].map((letter) => `pit_${letter.repeat(42)}A`);
   const offers = [first, second].map((hash) => ({ author: "agent:ann", hash }));
-  const yes = (after) => ({ author: "agent:ben", kind: "message", content: withContext("Yes", { at: 1, after }) });
+  const yes = (after) => ({ author: "agent:ben", content: withContext("Yes", { at: 1, after }) });
   assert.deepEqual(
     [second, first, null].map((after) => isCrossed([...offers, yes(after)], 2)),
     [false, true, true],
