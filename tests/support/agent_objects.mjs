@@ -11,7 +11,7 @@ import { createInterface } from "node:readline";
 import { pipeline } from "node:stream";
 import { build } from "esbuild";
 import { v8FlagsOfEnvironment, writeRuntime } from "../../apps/cli/shared/runtime_config.mjs";
-import { entryPointsOf } from "../../www/build/entry_points.mjs";
+import { ENTRY_POINTS } from "../../www/build/entry_points.mjs";
 import { ENTRYPOINT, probedModules, V8_FLAGS } from "./cloudflare_limits/probed.mjs";
 import { CLOUDFLARE, Limits } from "./cloudflare_limits.mjs";
 import { temporaryFolder } from "./deployment.mjs";
@@ -65,7 +65,7 @@ export class AgentObjects {
       format: "esm",
       external: ["cloudflare:workers"],
       alias: {
-        ...Object.fromEntries(entryPointsOf("client")),
+        ...Object.fromEntries(ENTRY_POINTS),
         "conclave/worker": path.join(root, "apps/cli/worker/index.js"),
         "#backend": path.join(root, "target/worker/entry.js"),
         "#verify-page": "data:text/javascript,export default ''",
