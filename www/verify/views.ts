@@ -35,6 +35,7 @@ export function verdictView(file: File, report: Report): HTMLElement {
     byId("key").focus({ preventScroll: true });
     byId("compare").scrollIntoView({ block: "center" });
   });
+  const isDamaged = result?.verified === false && !["older-format", "newer-format"].includes(result.problem);
   // The headline has room for one doubt, and the findings come after the messages.
   const warnings = findings
     .filter(({ topic, support }) => support !== "full" && topic !== "server")
@@ -54,7 +55,7 @@ export function verdictView(file: File, report: Report): HTMLElement {
     element("p", { id: "summary" }, summary),
     warnings.length === 0 ? null : element("ul", { class: "warnings" }, ...warnings),
     ...remarks.map((remark) => element("p", { class: "note" }, remark)),
-    result?.verified === false && result.problem !== "newer-format" ? element("p", { class: "advice" }, ADVICE) : null,
+    isDamaged ? element("p", { class: "advice" }, ADVICE) : null,
     verdict === "intact" ? element("div", { class: "row screen" }, compare) : null,
   );
 }
