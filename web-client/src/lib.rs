@@ -4,7 +4,6 @@
 //! | - | - |
 //! | `exports` | the functions that JavaScript calls; `ts/` builds the public API on them |
 //! | `verifier` | verifies an exported history without an endpoint |
-//! | `statements` | signs the statements of approvals, and verifies signatures for them |
 //! | `endpoint` | the loop between the engine, the store and the deployment |
 //! | `store` | one IndexedDB database per agent |
 //! | `transport` | typed calls, the feed, publishing |
@@ -26,7 +25,6 @@ mod observer;
 mod platform;
 #[cfg(test)]
 mod public_types_tests;
-mod statements;
 mod store;
 mod transport;
 mod verifier;
@@ -35,7 +33,6 @@ pub use endpoint::{EarlyHandle, Handle, OpenOptions};
 pub use exports::{inspect, open, restore};
 pub use failure::Failure;
 pub use observer::Observer;
-pub use statements::is_signed;
 #[cfg(feature = "store-suite")]
 pub use store::suite::{act_as_next_release, run_store_suite_case, store_suite_cases};
 pub use transport::Transport;

@@ -14,7 +14,7 @@ pub struct Timestamp {
     /// The Registry's clock, rounded up.
     pub time: IssuedAt,
     /// The canonical JSON of the states of the agents that the caller has named.
-    /// `web-client/ts/rules/content/signer_states.ts` decides what they mean for a file.
+    /// `web-client/ts/rules/evidence/signer_states.ts` decides what they mean for a file.
     pub states: String,
     /// The signature over the hash, the time's text and the states.
     pub signature: Signature,

@@ -80,11 +80,9 @@ impl Deliveries {
         Poll::Pending
     }
 
-    /// The oldest delivery with at least this sequence that is `wanted`. The subscriber is not affected.
-    pub(crate) fn peek(&self, from: u64, wanted: impl Fn(&Delivery) -> bool) -> Option<Delivery> {
-        starting_at(&self.unacknowledged, from)
-            .find(|delivery| wanted(delivery))
-            .cloned()
+    /// The oldest delivery with at least this sequence. The subscriber is not affected.
+    pub(crate) fn peek(&self, from: u64) -> Option<Delivery> {
+        starting_at(&self.unacknowledged, from).next().cloned()
     }
 
     /// Queues another member's post and wakes the reader.

@@ -15,7 +15,7 @@ use conclave_conversation::engine::{
 };
 use conclave_conversation::store::Read;
 use conclave_conversation::values::{ConversationId, DeliveryToken, PostId};
-use conclave_crypto::{AgentId, AgentKey, AgentName};
+use conclave_crypto::{AgentId, AgentName};
 use futures_channel::{mpsc, oneshot};
 use futures_util::StreamExt as _;
 use gloo_timers::callback::Timeout;
@@ -87,8 +87,6 @@ impl Inbox {
 /// The engine and everything it is connected to.
 pub(super) struct Driver {
     pub(super) engine: Engine,
-    /// Signs statements. The handle does not have it, so an endpoint that has ended signs nothing.
-    pub(super) key: AgentKey,
     /// The transitions and effects since the last commit.
     pub(super) batch: Batch,
     pub(super) store: Rc<HostStore>,

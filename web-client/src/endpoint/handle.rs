@@ -1,11 +1,10 @@
 //! The methods that JavaScript calls on an open endpoint. Most of them send a message to the driver and wait for its answer.
 
 use std::cell::{Cell, RefCell};
-use std::collections::HashSet;
 use std::future::poll_fn;
 use std::rc::Rc;
 
-use conclave_conversation::address::{AddressError, AddressRefusal, Destination, agent_address};
+use conclave_conversation::address::{AddressError, AddressRefusal, Destination};
 use conclave_conversation::engine::{Delivery, RequestId, SendKey, SendRequest, Standing};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::values::{Content, ContentPart, PostId};
@@ -28,7 +27,6 @@ use super::summaries;
 use crate::codes::Code;
 use crate::failure::Failure;
 use crate::platform::{reply, to_js};
-use crate::statements;
 use crate::store::HostStore;
 use crate::transport::ErrorKind;
 
@@ -127,14 +125,10 @@ impl Handle {
         self.raw(next)
     }
 
-    /// The oldest unacknowledged delivery with at least this sequence. Unless `authors` is empty, it has the author's address.
+    /// The oldest unacknowledged delivery with at least this sequence.
     #[wasm_bindgen(unchecked_return_type = "import('./endpoint/owner/messages.js').RawDelivery | undefined")]
-    pub fn peek(&self, from: f64, authors: Vec<String>) -> Result<Option<Vec<String>>, Failure> {
-        let authors: HashSet<String> = authors.into_iter().collect();
-        let is_wanted = |delivery: &Delivery| {
-            authors.is_empty() || authors.contains(&agent_address(&delivery.author_name))
-        };
-        let delivery = self.shared.deliveries.borrow().peek(from as u64, is_wanted);
+    pub fn peek(&self, from: f64) -> Result<Option<Vec<String>>, Failure> {
+        let delivery = self.shared.deliveries.borrow().peek(from as u64);
         self.raw(delivery)
     }
 
@@ -155,6 +149,11 @@ impl Handle {
     /// The local agent's name.
     pub fn name(&self) -> String {
         self.card.agent_name().as_str().to_owned()
+    }
+
+    /// The local agent's card, as canonical JSON.
+    pub fn card(&self) -> String {
+        String::from_utf8_lossy(&self.card.encoded().to_canonical_bytes()).into_owned()
     }
 
     /// Pins the card of the agent at `address`. Returns its user's principal, an empty text if it is no device, or `None`
@@ -189,14 +188,6 @@ impl Handle {
             members.insert("rotations".to_owned(), rotations.into());
         }
         to_js(&jwk)
-    }
-
-    /// Signs the canonical JSON of a statement's payload. Returns the agent's card as JSON, and the JWS.
-    #[wasm_bindgen(unchecked_return_type = "[card: string, jws: string]")]
-    pub async fn sign_statement(&self, payload: String) -> Result<Vec<String>, Failure> {
-        let card = self.card.encoded().to_canonical_bytes();
-        let jws = self.with_driver(move |driver| statements::sign(&driver.key, payload.as_bytes()));
-        Ok(vec![String::from_utf8_lossy(&card).into_owned(), jws.await?])
     }
 
     /// Fails unless `jwk`, which a tab got from the Registry at its own address, is the pinned key.

@@ -107,11 +107,7 @@ pub(crate) async fn open(
         .await?;
 
     let prover = Prover::start(&transport, &identity.card, &identity.key);
-    let mut local = Local::new(
-        identity.card.clone(),
-        identity.key.clone(),
-        registry.keys().clone(),
-    );
+    let mut local = Local::new(identity.card.clone(), identity.key, registry.keys().clone());
     local.policy = options.policy().parse();
     local.verify_all = options.verify_all();
     let (engine, step) = verify_store(&store, local, &observer)
@@ -129,7 +125,6 @@ pub(crate) async fn open(
     let feeds = Rc::new(Feeds::open(&transport, on_feed_event));
     let mut driver = Driver {
         engine,
-        key: identity.key,
         batch: Batch::new(step),
         store,
         transport,

@@ -150,7 +150,7 @@ impl Registry {
         Err(untrusted(
             "this agent belongs to a deployment with another Registry key: the one at this address was started again without \
              its data, or is a different one. Check the address. To use this deployment, open with another `storageName`: this \
-             store may have the only copy of its history and receipts",
+             store may have the only copy of its history",
         ))
     }
 

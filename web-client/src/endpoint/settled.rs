@@ -1,6 +1,6 @@
 //! Tells `ts/endpoint/owner/` whether the endpoint has something left to do, and for how long it has had nothing.
 
-use conclave_conversation::engine::{Activity, Input, ReadState};
+use conclave_conversation::engine::{Activity, Input};
 use wasm_bindgen::prelude::*;
 
 use super::driver::Driver;
@@ -47,31 +47,6 @@ impl Handle {
         Ok(quiet_ms.filter(|_| !is_looking_up).map(|ms| ms as f64))
     }
 
-    /// Loads the direct conversation at a canonical address, and says how far it is read. All events about the envelopes that
-    /// were read are reported before the answer.
-    pub async fn read_state(&self, address: String) -> Result<String, Failure> {
-        let state = self
-            .at_address(address, |driver, address| driver.read_state(address))
-            .await?;
-        let name = match state {
-            ReadState::Complete => "complete",
-            ReadState::Behind => "behind",
-            ReadState::Blocked => "blocked",
-            ReadState::OverQuota => "over-quota",
-            ReadState::NoticesFull => "notices-full",
-        };
-        self.committed(move |_| name.to_owned()).await
-    }
-
-    /// Loads the conversation at a canonical address, and returns its topic if it has one.
-    pub async fn topic_of(&self, address: String) -> Result<Option<Vec<u8>>, Failure> {
-        self.at_address(address, |driver, address| {
-            let id = *driver.loaded_membership(address)?.conversation_id();
-            Some(driver.engine.topic_keys(&id)?.topic().as_bytes().to_vec())
-        })
-        .await
-    }
-
     /// Whether closing now would leave something unsent.
     pub async fn has_unsent(&self) -> Result<bool, Failure> {
         self.with_driver(|driver| driver.engine.has_unsent()).await
@@ -89,15 +64,6 @@ impl Handle {
 }
 
 impl Driver {
-    fn read_state(&self, address: &str) -> ReadState {
-        let is_read_to_head = |reading| self.feeds.is_read_to_head(reading);
-        self.loaded_membership(address)
-            .map_or(ReadState::Complete, |membership| {
-                self.engine
-                    .read_state(membership.conversation_id(), is_read_to_head, now_ms())
-            })
-    }
-
     fn quiet_ms(&self, with_strangers: bool) -> Option<u64> {
         self.engine.router_instance()?;
         if self.engine.has_due_work(with_strangers, now_ms()) {

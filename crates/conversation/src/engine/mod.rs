@@ -92,7 +92,7 @@ pub use io::{
 pub use lazy::ScrubCursor;
 pub use notices::OpenPost;
 pub use protocol::{ConversationView, LockedPost};
-pub use queries::{Activity, MemoryUse, ReadState, Work};
+pub use queries::{Activity, MemoryUse, Work};
 pub use startup::{EarlyPlan, EarlyReader, EarlyStart, Startup, admit_outbox};
 
 /// One agent's side of all its conversations.

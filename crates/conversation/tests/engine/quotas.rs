@@ -1,7 +1,7 @@
 //! Tests the quotas of member 0's store.
 
 use conclave_conversation::engine::limits::QUOTA_GROWTH_DAYS;
-use conclave_conversation::engine::{Choice, Effect, Ignored, Input, Policy, ReadState, TimerId};
+use conclave_conversation::engine::{Choice, Effect, Ignored, Input, Policy, TimerId};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::{Key, Read, Snapshot, Table};
 use conclave_conversation::test_support::router_instance;
@@ -131,7 +131,7 @@ fn one_partys_open_notices_have_a_limit_and_their_posts_arrive_all_the_same() {
 }
 
 #[test]
-fn a_conversation_with_a_dropped_notice_is_not_complete_while_its_earlier_posts_are_certified() {
+fn posts_whose_notices_exceed_a_quota_also_use_it_up() {
     let (mut world, pair) = founded(2);
     world.choose(1, Choice::Accept(pair.clone()));
     world.set_policy(1, |policy| policy.contact_bytes = 100_000);
@@ -144,12 +144,7 @@ fn a_conversation_with_a_dropped_notice_is_not_complete_while_its_earlier_posts_
     world.settle();
     assert!(world.members[1].ignored.contains(&Ignored::NoticeDropped));
     world.restart(0);
-    while (0..2).any(|member| world.transmit_one(member) || world.deliver_one(member)) {
-        let state = world
-            .engine(1)
-            .read_state(pair.conversation_id(), |_| true, world.now_ms);
-        assert_ne!(state, ReadState::Complete);
-    }
+    while (0..2).any(|member| world.transmit_one(member) || world.deliver_one(member)) {}
     assert!(world.engine(1).used_up_by(pair.conversation_id()).is_some());
 }
 

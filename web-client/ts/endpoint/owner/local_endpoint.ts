@@ -120,7 +120,7 @@ export const OPERATIONS = {
   findSent: operation([String, String], ({ handle }, to, key) => handle.find_sent(to, key)),
   // Reads an unacknowledged message for `Endpoint.inbox`, without taking it from the loop of `Endpoint.messages`.
   peek: operation([Number, flag], (context, from, waits) =>
-    waits ? awaitDelivery(context, from) : context.handle.peek(from, []),
+    waits ? awaitDelivery(context, from) : context.handle.peek(from),
   ),
   peekPage: operation([Number], peekPage),
   agents: operation([String], ({ connection, signal }, after) => listAgents(connection, after, signal)),
@@ -188,7 +188,7 @@ export const OPERATIONS = {
   }),
   conversations: operation([], ({ handle }) => handle.conversations()),
   name: operation([], ({ handle }) => handle.name()),
-  card: operation([], async ({ handle }) => (await handle.sign_statement("null"))[0]),
+  card: operation([], ({ handle }) => handle.card()),
   isRegistered: operation([String], async ({ handle }, agent) => (await handle.principal(agent)) !== undefined),
   principal: operation([String], ({ handle }, agent) => handle.principal(agent)),
   registryKey: operation([], ({ handle }) => handle.registry_key()),
@@ -346,7 +346,7 @@ export class LocalEndpoint {
 function peekPage({ handle }: Context, from: number): RawDelivery[] {
   const page: RawDelivery[] = [];
   while (page.length < INBOX_PAGE_MAX) {
-    const delivery = handle.peek(from, []);
+    const delivery = handle.peek(from);
     if (delivery === undefined) break;
     page.push(delivery);
     const [, , , sequence] = delivery;
@@ -361,7 +361,7 @@ async function awaitDelivery(
   from: number,
 ): Promise<RawDelivery | typeof OWNER_ENDED | undefined> {
   for await (const _ of events.deliveries.subscribe([true], signal)) {
-    const delivery = handle.peek(from, []);
+    const delivery = handle.peek(from);
     if (delivery !== undefined) return delivery;
   }
   return signal?.aborted ? undefined : OWNER_ENDED;

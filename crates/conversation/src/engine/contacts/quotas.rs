@@ -194,8 +194,7 @@ impl<'a> Quotas<'a> {
             return false;
         }
         if self.tracker.has_own_quota(&author, watched) {
-            // A notice must count no more than its record will. Otherwise certifying it would make room, and hide that a
-            // later one was dropped.
+            // A notice counts no more than its record will, so it is dropped only if its post would not fit either.
             let counted_bytes = if self.policy.sleeps {
                 party_bytes
             } else {

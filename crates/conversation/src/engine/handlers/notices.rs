@@ -60,25 +60,24 @@ impl Engine {
     /// Counts a notice, and stores it if it fits. A locked conversation is read whatever the quotas say, so this check
     /// is all that limits notices.
     fn store_notice(&mut self, post: &PostIntent, builder: &mut StepBuilder<'_>) -> Result<(), Ignored> {
-        let (id, author) = (&post.conversation_id, post.author_agent_id);
-        if !self.has_room_for_notice(id, author, notice_bytes(post), builder.now_ms) {
+        if !self.has_room_for_notice(post, builder.now_ms) {
             return Err(Ignored::NoticeDropped);
         }
         self.notices.add_received(post, builder);
         Ok(())
     }
 
-    pub(crate) fn has_room_for_notice(
-        &self,
-        id: &ConversationId,
-        author: AgentId,
-        bytes: u64,
-        now_ms: u64,
-    ) -> bool {
+    pub(crate) fn has_room_for_notice(&self, post: &PostIntent, now_ms: u64) -> bool {
+        let (id, author) = (&post.conversation_id, post.author_agent_id);
         self.notices.count(id, author) < UNFINISHED_SENDS_MAX
-            && self
-                .contacts
-                .has_room_for_notice(id, author, bytes, &self.notices, &self.topics, now_ms)
+            && self.contacts.has_room_for_notice(
+                id,
+                author,
+                notice_bytes(post),
+                &self.notices,
+                &self.topics,
+                now_ms,
+            )
     }
 
     /// Gives the local post that was just bound its notice, and lets it wait if the order rule says so.

@@ -8,7 +8,6 @@ use crate::binding::{Hint, HintedMessage};
 use crate::engine::Engine;
 use crate::engine::io::limits::{LOOK_AHEAD_BYTES_MAX, LOOK_AHEAD_ENVELOPES_MAX, PREVIEW_OPENED_MAX};
 use crate::engine::io::{Delivered, Feed, StepBuilder};
-use crate::engine::notices::notice_bytes;
 use crate::values::{ConversationId, DirectPacket, Plaintext, PostIntent};
 use crate::verification::verify_intent;
 
@@ -97,7 +96,7 @@ impl Engine {
             && author != self.shared.local_id()
             && verify_intent(post, membership).is_ok()
             && !self.has_met(id, author, post.post_id)
-            && self.has_room_for_notice(id, author, notice_bytes(post), now_ms);
+            && self.has_room_for_notice(post, now_ms);
         is_shown.then(|| post.clone())
     }
 

@@ -27,7 +27,7 @@ use crate::values::{ConversationId, PostId, PostIntent};
 
 pub use self::list::OpenPost;
 pub(crate) use self::list::Verdict;
-pub(crate) use self::notice::{NOTICE_BYTES_MAX, notice_bytes};
+pub(crate) use self::notice::notice_bytes;
 
 /// The open notices of all conversations.
 #[derive(Debug, Default)]

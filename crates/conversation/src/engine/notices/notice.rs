@@ -7,19 +7,12 @@ use crate::engine::io::text::canonical;
 use crate::engine::protocol::stored::{corrupt, require};
 use crate::engine::protocol::{Conversation, Shared};
 use crate::store::rows::NoticeRow;
-use crate::values::{CONTENT_BYTES_MAX, ClosedValue, ConversationId, PostId, PostIntent};
+use crate::values::{ClosedValue, ConversationId, PostId, PostIntent};
 use crate::verification::verify_intent;
 
 /// Estimates the stored bytes of a received notice. Its row has the post as escaped text.
 pub(crate) fn notice_bytes(post: &PostIntent) -> u64 {
-    row_bytes(post.content.as_str().len())
-}
-
-/// The largest result of [`notice_bytes`].
-pub(crate) const NOTICE_BYTES_MAX: u64 = row_bytes(CONTENT_BYTES_MAX);
-
-const fn row_bytes(content_bytes: usize) -> u64 {
-    1_000 + 2 * content_bytes as u64
+    1_000 + 2 * post.content.as_str().len() as u64
 }
 
 /// Whose notice it is, and how far it has come.

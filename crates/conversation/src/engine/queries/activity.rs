@@ -2,9 +2,7 @@
 
 use crate::engine::Engine;
 use crate::engine::io::Feed;
-use crate::engine::notices::NOTICE_BYTES_MAX;
-use crate::engine::topics::{Verdict, Watched};
-use crate::values::ConversationId;
+use crate::engine::topics::Watched;
 
 /// The state of the invitation feed, or of one conversation and its feed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,48 +16,7 @@ pub struct Activity {
     pub is_busy: bool,
 }
 
-/// Whether the host has got all that the other member of a direct conversation has published.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ReadState {
-    /// It has, or there is no such conversation.
-    Complete,
-    /// Envelopes may still be on their way.
-    Behind,
-    /// The owner has blocked the member.
-    Blocked,
-    /// The conversation is not read until a quota has room, or the owner accepts it.
-    OverQuota,
-    /// The member's quota has no room for another notice, so one may have been dropped.
-    NoticesFull,
-}
-
 impl Engine {
-    /// Says how far a direct conversation is read. `is_read_to_head` is the shell's answer for the number of a reader.
-    pub fn read_state(
-        &self,
-        id: &ConversationId,
-        is_read_to_head: impl FnOnce(u64) -> bool,
-        now_ms: u64,
-    ) -> ReadState {
-        let Some(watched) = self.topics.get(id) else {
-            return ReadState::Complete;
-        };
-        let is_at_head =
-            !self.is_behind(watched) && self.reading(Feed::Conversation(*id)).is_some_and(is_read_to_head);
-        let is_full = watched.peer(&self.shared.local_id()).is_some_and(|peer| {
-            // Packed records take only the room of their notices, so the quota can be nearly full when none is open.
-            (self.notices.count(id, peer.agent_id()) > 0 || !self.shared.local().policy.sleeps)
-                && !self.has_room_for_notice(id, peer.agent_id(), NOTICE_BYTES_MAX, now_ms)
-        });
-        match watched.verdict() {
-            Some(Verdict::Blocked) => ReadState::Blocked,
-            Some(Verdict::Waits | Verdict::UsedUp(_)) => ReadState::OverQuota,
-            _ if !is_at_head => ReadState::Behind,
-            _ if is_full => ReadState::NoticesFull,
-            _ => ReadState::Complete,
-        }
-    }
-
     /// Lists the activity of every feed. The shell knows itself whether a feed is read to its end.
     pub fn activity(&self) -> impl Iterator<Item = Activity> {
         let invitations = Activity {

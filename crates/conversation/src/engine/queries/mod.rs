@@ -19,7 +19,7 @@ use crate::membership::Membership;
 use crate::store::Snapshot;
 use crate::values::{ConversationId, PostId, PostIntent, PostIntentHash};
 
-pub use self::activity::{Activity, ReadState};
+pub use self::activity::Activity;
 pub use self::memory_use::{MemoryUse, Work};
 
 impl Engine {
