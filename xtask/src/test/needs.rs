@@ -45,7 +45,7 @@ fn needs_of(layer: Layer) -> (&'static [Need], &'static [Need]) {
         Layer::Browser => (&[Gateway, CHROMIUM], &[TestWorker, StoreSuite]),
         Layer::Agents => (&[Gateway, Agent], &[CHROMIUM, Python, StoreSuite]),
         Layer::Xmtp => (&[], &[Gateway, XmtpSdk]),
-        Layer::Release => (&[], &[Gateway, CHROMIUM, Logins, Release]),
+        Layer::Release => (&[], &[Gateway, CHROMIUM, Logins, StoreSuite, Release]),
     }
 }
 

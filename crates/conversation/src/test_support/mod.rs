@@ -33,10 +33,11 @@ pub fn history() -> WireVersions {
 }
 
 /// The layouts of an invented next release, to test migrations, backups and restores. Its migration deletes the cursors.
+/// It also counts the tombstones as a new table, so that a test can remove that table first and see it added.
 pub const NEXT_LAYOUTS: Layouts = Layouts {
     baseline: Layouts::RELEASED.current(),
     migrations: &[Migration {
-        added: &[],
+        added: &[Table::Tombstones],
         rewrite: Some(Rewrite {
             table: Table::TransportCursors,
             writes_for: |key, _| {
