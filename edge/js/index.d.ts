@@ -16,13 +16,8 @@ export function handleSuspension(
   isSuspended: boolean,
 ): Promise<void>;
 
-/**
- * Says who makes one call. `authorization` is the call's credential, which may have come in a head frame or a subprotocol.
- * `isOwn` marks an agent in the same Worker.
- */
-export type AppLogin = (
-  authorization: string | undefined,
-) => Promise<{ user: string } | { agent: string; isOwn?: true } | null>;
+/** Says who makes one call. `authorization` is the call's credential, which may have come in a head frame or a subprotocol. */
+export type AppLogin = (authorization: string | undefined) => Promise<{ user: string } | { agent: string } | null>;
 
 export class ObjectHost {
   constructor(name: string, state: DurableObjectState, env: unknown);

@@ -49,7 +49,6 @@ fn parse(answer: &JsValue) -> Result<Login, String> {
         return Ok(Login::Absent);
     }
     let text = |member: &str| Reflect::get(answer, &member.into()).ok()?.as_string();
-    let is_own = Reflect::get(answer, &"isOwn".into()).is_ok_and(|value| value == JsValue::TRUE);
     match (text("user"), text("agent")) {
         (Some(user), None) => user
             .parse()
@@ -57,7 +56,7 @@ fn parse(answer: &JsValue) -> Result<Login, String> {
             .map_err(|error| format!("user: {error}")),
         (None, Some(name)) => name
             .parse()
-            .map(if is_own { Login::OwnAgent } else { Login::Program })
+            .map(Login::Program)
             .map_err(|error| format!("agent: {error}")),
         _ => Err("it must return { user: string }, { agent: string } or null".to_owned()),
     }

@@ -74,7 +74,7 @@ impl Call {
             Some(app) => app.ask(authentication::credential_of(&self.head)).await?,
             None => Login::NotOffered,
         };
-        if let Login::User(_) | Login::Program(_) | Login::OwnAgent(_) = of_app {
+        if let Login::User(_) | Login::Program(_) = of_app {
             return Ok(at_address(&self.head).with_login(of_app));
         }
         let caller = match self.authenticate(settings, has_proof).await? {

@@ -38,11 +38,6 @@ test("a user id with a lone surrogate is refused, and any other id passes unchan
   for (const user of ["dana\ufffd", "dana\u{10000}"]) assert.equal((await loginAs(user)).user, user);
 });
 
-test("authenticate cannot make a caller the Worker's own agent", async () => {
-  const login = new Mount({ authenticate: () => ({ agent: "bot", isOwn: true }) }).loginOf(new Request(ORIGIN));
-  assert.deepEqual(await login(undefined), { user: undefined, agent: "bot" });
-});
-
 test("authenticate sees the address, the cookie and each call's own credential, but no body", async () => {
   const seen = [];
   const authenticate = ({ url, headers, body }) =>

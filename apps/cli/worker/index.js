@@ -50,8 +50,7 @@ export class ConclaveEntrypoint extends WorkerEntrypoint {
   /** @param {Request} request */
   fetch(request) {
     const agent = request.headers.get(AGENT_NAME_HEADER);
-    const login = agent ? { agent, isOwn: /** @type {const} */ (true) } : null;
-    return backend.fetch(request, withOwnAgents(this.env), this.ctx, async () => login);
+    return backend.fetch(request, withOwnAgents(this.env), this.ctx, async () => (agent ? { agent } : null));
   }
 }
 

@@ -50,10 +50,7 @@ export class Mount {
       // A page cannot set headers on a WebSocket, so its credential arrives in another way. The body is the backend's.
       const headers = new Headers(request.headers);
       if (authorization) headers.set("authorization", authorization);
-      const login = (await authenticate(new Request(request.url, { method: request.method, headers }))) ?? null;
-      // Nothing else is passed on: only `ConclaveEntrypoint` may say that a caller is the Worker's own agent.
-      const { user, agent } = Object(login);
-      return login === null ? null : exact({ user, agent });
+      return exact((await authenticate(new Request(request.url, { method: request.method, headers }))) ?? null);
     };
   }
 }

@@ -346,9 +346,7 @@ impl Caller {
         {
             match &login {
                 Login::User(user) => *account = CallerId::user(user),
-                Login::Program(name) | Login::OwnAgent(name) => {
-                    (*account, *address) = (CallerId::program(name), None)
-                }
+                Login::Program(name) => (*account, *address) = (CallerId::program(name), None),
                 Login::NotOffered | Login::Absent => {}
             }
             *own = login;

@@ -16,8 +16,6 @@ pub enum Login {
     User(UserId),
     /// The app vouches that the caller is its program with this name.
     Program(AgentName),
-    /// The caller is the agent with this name in the deployment's own Worker. It counts as a program too.
-    OwnAgent(AgentName),
 }
 
 impl Login {

@@ -4,7 +4,7 @@
 
 use bytes::Bytes;
 use conclave_grpc_web::{Code, Status};
-use conclave_limits::{Category, Lease, Login, Transfer, limited_category};
+use conclave_limits::{Category, Lease, Transfer, limited_category};
 use conclave_proto::xmtp::backend::v1::{CreateUploadRequest, CreateUploadResponse, HttpHeader};
 use prost::Message;
 use sha2::{Digest as _, Sha256};
@@ -14,7 +14,7 @@ use crate::{
     budgets::payers,
     files::{
         Digest, FileSettings, TICKET_HEADER,
-        calls::{self, Begin, Begun, Create, Length, PieceName, Pieces, Put, Range, Ticket},
+        calls::{self, Begin, Create, Length, PieceName, Pieces, Put, Range, Ticket},
     },
     platform::{ObjectName, Passed as _, Platform},
     status::busy,
@@ -130,7 +130,6 @@ impl<P: Platform> Backend<P> {
             digest: digest.to_bytes(),
             length,
             payer: payer.map(|payer| payer.to_string()).unwrap_or_default(),
-            is_own_agent: matches!(context.caller.login(), Login::OwnAgent(_)),
         };
         let answer = self.call(ObjectName::Files, calls::CREATE, create.encode_to_vec(), context);
         let ticket: Ticket = decode_message(answer.await?)?;
@@ -165,11 +164,10 @@ impl<P: Platform> Backend<P> {
             length: head.length,
         };
         let answer = self.call(ObjectName::Files, calls::BEGIN, begin.encode_to_vec(), context);
-        let Begun { length, is_own_agent } = decode_message(answer.await?)?;
+        let Length { bytes: length } = decode_message(answer.await?)?;
         let mut pieces = Pieces {
             digest: begin.digest,
             names: Vec::new(),
-            is_own_agent,
         };
         match self.put_pieces(&mut pieces, length, read, context).await {
             Ok(()) => self.ask_files(calls::FINISH, &pieces, context).await,

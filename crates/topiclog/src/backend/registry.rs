@@ -92,7 +92,7 @@ fn with_caller(path: &str, request: Bytes, caller: &Caller) -> Vec<u8> {
 fn register_call(request: Bytes, caller: &Caller) -> RegisterCall {
     let standing = match caller.login() {
         Login::User(user) => Some(Standing::UserId(user.to_string())),
-        Login::Program(name) | Login::OwnAgent(name) => Some(Standing::ProgramName(name.to_string())),
+        Login::Program(name) => Some(Standing::ProgramName(name.to_string())),
         Login::NotOffered | Login::Absent => caller
             .account()
             .and_then(CallerId::whole_key)

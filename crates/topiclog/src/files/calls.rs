@@ -5,7 +5,7 @@ use prost::Message;
 
 /// [`Create`], answered by [`Ticket`]: charges an upload to its caller's budget.
 pub(crate) const CREATE: &str = "create";
-/// [`Begin`], answered by [`Begun`]: uses a ticket. ALREADY_EXISTS if the file is stored.
+/// [`Begin`], answered by [`Length`]: uses a ticket. ALREADY_EXISTS if the file is stored.
 pub(crate) const BEGIN: &str = "begin";
 /// [`Put`], answered by [`PieceName`]: writes a piece that belongs to no file yet.
 pub(crate) const PUT: &str = "put";
@@ -30,9 +30,6 @@ pub(crate) struct Create {
     /// The caller whose budget pays. Empty for nobody.
     #[prost(string, tag = "3")]
     pub(crate) payer: String,
-    /// Whether the caller is an agent in the deployment's own Worker. Its files have their own retention.
-    #[prost(bool, tag = "4")]
-    pub(crate) is_own_agent: bool,
 }
 
 #[derive(Message)]
@@ -52,15 +49,6 @@ pub(crate) struct Begin {
     /// The request's `content-length`, if it has one.
     #[prost(uint64, optional, tag = "3")]
     pub(crate) length: Option<u64>,
-}
-
-/// What the ticket says. A `PUT` has no login.
-#[derive(Message)]
-pub(crate) struct Begun {
-    #[prost(uint64, tag = "1")]
-    pub(crate) length: u64,
-    #[prost(bool, tag = "2")]
-    pub(crate) is_own_agent: bool,
 }
 
 #[derive(Message)]
@@ -91,9 +79,6 @@ pub(crate) struct Pieces {
     /// In the order of their bytes.
     #[prost(string, repeated, tag = "2")]
     pub(crate) names: Vec<String>,
-    /// From [`Begun`].
-    #[prost(bool, tag = "3")]
-    pub(crate) is_own_agent: bool,
 }
 
 #[derive(Message)]

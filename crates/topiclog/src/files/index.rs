@@ -6,7 +6,6 @@
 
 use conclave_sql::{Sql, SqlError, Value};
 
-use super::FileSettings;
 use crate::archive::{
     ABANDONED_MS,
     catalog::{self, Segment, integers},
@@ -47,17 +46,19 @@ impl From<SqlError> for AddError {
 pub(super) struct FileIndex<'a, S> {
     sql: &'a S,
     now_ms: u64,
-    settings: &'a FileSettings,
+    /// When a file that is uploaded now expires.
+    expires_ms: Option<u64>,
     /// When the pieces of a file that is removed now are deleted. A backup that began earlier may still need them.
     deletion_ms: u64,
 }
 
 impl<'a, S: Sql> FileIndex<'a, S> {
-    pub(super) fn new(sql: &'a S, configuration: &'a crate::Configuration, now_ms: u64) -> Self {
+    pub(super) fn new(sql: &'a S, configuration: &crate::Configuration, now_ms: u64) -> Self {
+        let retention_ms = u64::from(configuration.files.retention_seconds) * 1_000;
         Self {
             sql,
             now_ms,
-            settings: &configuration.files,
+            expires_ms: (retention_ms > 0).then_some(now_ms + retention_ms),
             deletion_ms: now_ms + configuration.archive.keep_deleted_ms(),
         }
     }
@@ -81,10 +82,10 @@ impl<'a, S: Sql> FileIndex<'a, S> {
     }
 
     /// Makes open pieces a file. If another upload or an earlier call has stored the file, keeps that one.
-    pub(super) fn add(&self, digest: &[u8], names: &[String], is_own_agent: bool) -> Result<(), AddError> {
+    pub(super) fn add(&self, digest: &[u8], names: &[String]) -> Result<(), AddError> {
         self.sql.transaction(|| {
             if self.length_of(digest)?.is_some() {
-                self.renew(digest, is_own_agent)?;
+                self.renew(digest)?;
                 return Ok(self.close(names)?);
             }
             // The file may have expired only just now.
@@ -95,16 +96,15 @@ impl<'a, S: Sql> FileIndex<'a, S> {
                 let rows = self.sql.query(USE, &values)?;
                 length += rows.first().ok_or(AddError::PieceIsGone)?.unsigned(0)?;
             }
-            let values = [digest.into(), Value::integer(length)?, self.expiry(is_own_agent)?];
+            let values = [digest.into(), Value::integer(length)?, self.expiry()?];
             Ok(self.sql.execute("INSERT INTO file VALUES (?, ?, ?)", &values)?)
         })
     }
 
     /// Keeps a stored file as long as if it were uploaded now. Never shortens its time: SQLite's `max` is NULL with a NULL.
-    pub(super) fn renew(&self, digest: &[u8], is_own_agent: bool) -> Result<(), SqlError> {
+    pub(super) fn renew(&self, digest: &[u8]) -> Result<(), SqlError> {
         let statement = "UPDATE file SET expires_ms = max(expires_ms, ?) WHERE digest = ?";
-        self.sql
-            .execute(statement, &[self.expiry(is_own_agent)?, digest.into()])
+        self.sql.execute(statement, &[self.expiry()?, digest.into()])
     }
 
     /// The length of a file that has not expired.
@@ -171,8 +171,7 @@ impl<'a, S: Sql> FileIndex<'a, S> {
         })
     }
 
-    fn expiry(&self, is_own_agent: bool) -> Result<Value, SqlError> {
-        let expires_ms = self.settings.expires_ms(is_own_agent, self.now_ms);
-        expires_ms.map_or(Ok(Value::Null), Value::integer)
+    fn expiry(&self) -> Result<Value, SqlError> {
+        self.expires_ms.map_or(Ok(Value::Null), Value::integer)
     }
 }

@@ -48,8 +48,6 @@ pub struct FileSettings {
     pub max_bytes: u32,
     /// How long a file is served after its latest upload, in seconds. 0 means for ever.
     pub retention_seconds: u32,
-    /// The same for an upload by an agent in the deployment's own Worker. `None` means no difference.
-    pub agent_retention_seconds: Option<u32>,
     /// How much one caller may upload in a day, in MiB. At least 1.
     pub budget_mib: u32,
     /// The size of all files at which uploads are refused, in MiB. At least 1.
@@ -63,7 +61,6 @@ impl Default for FileSettings {
             base_url: None,
             max_bytes: FILE_BYTES_MAX,
             retention_seconds: 90 * 24 * 60 * 60,
-            agent_retention_seconds: None,
             budget_mib: 512,
             capacity_mib: 100_000,
         }
@@ -79,15 +76,6 @@ impl FileSettings {
             max_upload_bytes: self.max_bytes.into(),
             retention_seconds: self.retention_seconds.into(),
         })
-    }
-
-    /// When a file that is uploaded at `now_ms` expires. `None` means never.
-    fn expires_ms(&self, is_own_agent: bool, now_ms: u64) -> Option<u64> {
-        let seconds = self
-            .agent_retention_seconds
-            .filter(|_| is_own_agent)
-            .unwrap_or(self.retention_seconds);
-        (seconds > 0).then(|| now_ms + u64::from(seconds) * 1_000)
     }
 
     fn capacity_bytes(&self) -> u64 {

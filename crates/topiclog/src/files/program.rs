@@ -11,7 +11,7 @@ use serde_json::json;
 
 use super::{
     budget::{self, Budget},
-    calls::{self, Begin, Begun, Create, Length, PieceName, Pieces, Put, Range, Ticket},
+    calls::{self, Begin, Create, Length, PieceName, Pieces, Put, Range, Ticket},
     cleaning::{Cleaning, Storage},
     index::{self, AddError, FileIndex},
     tickets,
@@ -155,15 +155,14 @@ impl<P: ObjectPlatform> Files<P> {
             (true, None) => Ok(self.charge(&allowed.payer, allowed.length)?),
             (false, _) => sql.transaction(|| {
                 tickets::mark_used(sql, &request.secret)?;
-                stored.map_or(Ok(()), |_| index.renew(digest, allowed.is_own_agent))
+                stored.map_or(Ok(()), |_| index.renew(digest))
             }),
         }
         .map_err(from_sql_error)?;
         match stored {
             Some(_) => Err(Status::already_exists("the file is stored already")),
-            None => Ok(Encoded::of(&Begun {
-                length: allowed.length,
-                is_own_agent: allowed.is_own_agent,
+            None => Ok(Encoded::of(&Length {
+                bytes: allowed.length,
             })),
         }
     }
@@ -183,11 +182,8 @@ impl<P: ObjectPlatform> Files<P> {
         Ok(Encoded::of(&PieceName { name }))
     }
 
-    fn finish(&self, pieces: &Pieces) -> Result<Encoded, Status> {
-        match self
-            .index()
-            .add(&pieces.digest, &pieces.names, pieces.is_own_agent)
-        {
+    fn finish(&self, Pieces { digest, names }: &Pieces) -> Result<Encoded, Status> {
+        match self.index().add(digest, names) {
             Ok(()) => Ok(Encoded::of(&())),
             Err(AddError::PieceIsGone) => Err(Status::aborted(
                 "the upload took more than an hour, or the deployment was restored meanwhile",

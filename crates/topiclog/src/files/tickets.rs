@@ -15,8 +15,7 @@ pub(super) const TABLE: &str = "CREATE TABLE ticket (
     length INTEGER NOT NULL,
     payer TEXT NOT NULL,
     is_used INTEGER NOT NULL DEFAULT 0,
-    expires_ms INTEGER NOT NULL,
-    is_own_agent INTEGER NOT NULL
+    expires_ms INTEGER NOT NULL
 ) WITHOUT ROWID";
 
 pub(super) const EXPIRY_INDEX: &str = "CREATE INDEX ticket_by_expiry ON ticket (expires_ms)";
@@ -32,7 +31,6 @@ pub(super) struct Allowed {
     pub(super) payer: String,
     /// Whether an earlier `PUT` has used what was paid.
     pub(super) is_used: bool,
-    pub(super) is_own_agent: bool,
 }
 
 pub(super) fn issue(sql: &impl Sql, secret: &str, upload: &Create, now_ms: u64) -> Result<(), SqlError> {
@@ -42,9 +40,9 @@ pub(super) fn issue(sql: &impl Sql, secret: &str, upload: &Create, now_ms: u64) 
         Value::integer(upload.length)?,
         upload.payer.as_str().into(),
         Value::integer(now_ms + LIFETIME_MS)?,
-        upload.is_own_agent.into(),
     ];
-    sql.execute("INSERT INTO ticket VALUES (?, ?, ?, ?, 0, ?, ?)", &values)
+    let statement = "INSERT INTO ticket (secret, digest, length, payer, expires_ms) VALUES (?, ?, ?, ?, ?)";
+    sql.execute(statement, &values)
 }
 
 /// `None` if the ticket is unknown, has expired, or is for another file.
@@ -54,7 +52,8 @@ pub(super) fn find(
     digest: &[u8],
     now_ms: u64,
 ) -> Result<Option<Allowed>, SqlError> {
-    let statement = "SELECT length, payer, is_used, is_own_agent FROM ticket WHERE secret = ? AND digest = ? AND expires_ms > ?";
+    let statement =
+        "SELECT length, payer, is_used FROM ticket WHERE secret = ? AND digest = ? AND expires_ms > ?";
     let rows = sql.query(
         statement,
         &[secret.into(), digest.into(), Value::integer(now_ms)?],
@@ -64,7 +63,6 @@ pub(super) fn find(
         length: row.unsigned(0)?,
         payer: row.text(1)?.to_owned(),
         is_used: row.unsigned(2)? != 0,
-        is_own_agent: row.unsigned(3)? != 0,
     }))
 }
 

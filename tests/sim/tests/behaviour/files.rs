@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use bytes::Bytes;
 use conclave_grpc_web::{Code, Status};
-use conclave_limits::{Caller, CallerId, Login, limited_category, retry_delay_ms};
+use conclave_limits::{limited_category, retry_delay_ms};
 use conclave_proto::xmtp::backend::v1::{
     CreateUploadRequest, CreateUploadResponse, attachment_service::CreateUpload,
 };
@@ -79,20 +79,11 @@ pub(crate) async fn send(
 
 impl World {
     fn create(&self, name: &str, digest: &[u8], length: usize) -> Result<CreateUploadResponse, Status> {
-        self.create_as(by(name), digest, length)
-    }
-
-    pub(crate) fn create_as(
-        &self,
-        context: CallContext,
-        digest: &[u8],
-        length: usize,
-    ) -> Result<CreateUploadResponse, Status> {
         let request = CreateUploadRequest {
             content_digest: digest.to_vec().into(),
             content_length: length as u64,
         };
-        self.run(call::<CreateUpload>(&self.client(), &request, context))
+        self.run(call::<CreateUpload>(&self.client(), &request, by(name)))
     }
 
     pub(crate) fn ticket(&self, name: &str, file: &File) -> Result<String, Status> {
@@ -415,36 +406,4 @@ fn a_file_without_retention_stays_until_the_operator_deletes_it() {
     assert!(!world.serves(&file));
     world.advance_ms(3 * DAY_MS);
     assert_eq!(world.piece_bytes(), 0);
-}
-
-#[test]
-fn only_the_files_of_the_workers_own_agents_have_their_retention_and_a_restore_keeps_it() {
-    let name = || "shop".parse().expect("a name");
-    let upload = |world: &World, login: Login, file: &File| {
-        let caller = Caller::with_account(CallerId::api_key("app"), None).with_login(login);
-        let created = world.create_as(CallContext::of(caller), &file.digest.0, file.bytes.len());
-        let head = file.head(&created.expect("created").headers[0].value);
-        world.put(head, file.bytes.clone())
-    };
-    for (agent_seconds, stays) in [(Some(0), true), (None, false)] {
-        let new_world = || world_with_files(false, |files| files.agent_retention_seconds = agent_seconds);
-        let (world, files) = (new_world(), [1, 2, 3, 4].map(|seed| File::new(seed, 100)));
-        let [own, adopted, of_program, of_user] = &files;
-        upload(&world, Login::OwnAgent(name()), own).expect("stored");
-        assert_eq!(world.upload("stranger", own), Err(Code::AlreadyExists));
-        world.upload("stranger", adopted).expect("stored");
-        assert_eq!(
-            upload(&world, Login::OwnAgent(name()), adopted),
-            Err(Code::AlreadyExists)
-        );
-        upload(&world, Login::Program(name()), of_program).expect("stored");
-        upload(&world, Login::User("shop".parse().expect("an id")), of_user).expect("stored");
-        let restored = new_world();
-        restored.restore(&world.back_up()).expect("restored");
-        restored.advance_ms(400 * DAY_MS);
-        assert_eq!(
-            files.each_ref().map(|file| restored.serves(file)),
-            [stays, stays, false, false]
-        );
-    }
 }

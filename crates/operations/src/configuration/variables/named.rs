@@ -195,12 +195,6 @@ pub(super) const NAMED: &[(&str, Set)] = &[
             parse::number(value, 0, u32::MAX),
         )
     }),
-    ("FILES_AGENT_RETENTION_SECONDS", |builder, value| {
-        set(
-            &mut builder.backend.files.agent_retention_seconds,
-            parse::number(value, 0, u32::MAX).map(Some),
-        )
-    }),
     ("FILES_BUDGET_MIB", |builder, value| {
         set(
             &mut builder.backend.files.budget_mib,
