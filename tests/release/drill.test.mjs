@@ -10,7 +10,7 @@ import { DatabaseSync } from "node:sqlite";
 import { test } from "node:test";
 import { launch } from "../support/browser.mjs";
 import { exportTo, press, send, showsCertified } from "../support/chat_page.mjs";
-import { setClockBack, writePastWorker } from "../support/past.mjs";
+import { writePastWorker } from "../support/past.mjs";
 import { finished, pressCtrlC, serving, UserMachine } from "../support/release.mjs";
 import { read } from "../support/samples.mjs";
 import { StarterApp, USER } from "../support/starter_app.mjs";
@@ -104,6 +104,7 @@ test("a post and its file outlast the server, their author's browser and 400 day
   await finished(machine.shell("npm run build"));
   const setVariable = (line) => machine.write(".dev.vars", `${machine.read(".dev.vars")}${line}\n`);
   setVariable("CONCLAVE_FILES_RETENTION_SECONDS=0");
+  const startMs = Date.now() - AGO_MS;
   const pastWorker = writePastWorker(machine, AGO_MS);
   let server, app;
   /** The address stays, so that a browser finds its store again. */
@@ -127,16 +128,9 @@ test("a post and its file outlast the server, their author's browser and 400 day
       code,
     );
 
-  /** A browser whose pages load in the past, until its storage has `isPresent`. */
-  async function pastDevice() {
-    const device = await app.newDevice();
-    await device.addInitScript(`if (location.host && !localStorage.isPresent) (${setClockBack})(${AGO_MS});`);
-    return device;
-  }
-
   /** A user arrives in a new browser, and learns that the assistant does not work. */
   async function arrive(user, status) {
-    const page = await app.submitLogin(await pastDevice(), user);
+    const page = await app.submitLogin(await app.newDevice(), user);
     await page.getByRole("status").filter({ hasText: status }).waitFor();
     assert.equal((await page.request.post("/api/assistant")).status(), 500);
     return page;
@@ -144,9 +138,9 @@ test("a post and its file outlast the server, their author's browser and 400 day
 
   // Dana sends Ben a file, which he does not download yet. Both talk to the assistant.
   await start(pastWorker);
-  const dana = await app.signIn(await pastDevice());
-  const ben = await app.signIn(await pastDevice(), BEN);
-  const ann = await app.signIn(await pastDevice(), ANN);
+  const dana = await app.signIn(await app.newDevice());
+  const ben = await app.signIn(await app.newDevice(), BEN);
+  const ann = await app.signIn(await app.newDevice(), ANN);
   const key = await app.serverKey();
   for (const page of [dana, ben]) await talkToAgent(page, "assistant");
   await writeTo(dana, BEN);
@@ -163,6 +157,7 @@ test("a post and its file outlast the server, their author's browser and 400 day
   await press(ann, "Accept");
   const [pin] = /CONCLAVE_REGISTRY_KEY=\S+/.exec(await follow("backup"));
   const backupMs = Date.now() - AGO_MS;
+  const assertPast = (time) => assert.ok(startMs <= Date.parse(time) && Date.parse(time) <= backupMs, time);
   await post(ann, "After the backup");
 
   // Pin the key as the backup says. Lose the server and a browser. The first user comes before the operator has noticed.
@@ -197,12 +192,11 @@ test("a post and its file outlast the server, their author's browser and 400 day
   await stop();
   applyDiff(machine, "worker/assistant.ts");
   await start(pastWorker);
-  const third = await app.signIn(await pastDevice());
+  const third = await app.signIn(await app.newDevice());
   assert.match(await follow("status"), /^Agent +works$/m);
   for (const visitor of [ben, first, second, third]) {
     await visitor.reload();
     await talkToAgent(visitor, "assistant-2");
-    await visitor.evaluate(() => localStorage.setItem("isPresent", "yes"));
     await visitor.close();
   }
 
@@ -213,7 +207,7 @@ test("a post and its file outlast the server, their author's browser and 400 day
   const later = await app.open(ben.context());
   await choose(later, USER);
   const shown = await later.locator(".conclave-post", { hasText: OFFER }).locator("time").getAttribute("datetime");
-  assert.ok(Date.parse(shown) <= backupMs, shown);
+  assertPast(shown);
   const [download] = await Promise.all([
     later.waitForEvent("download"),
     later.getByRole("button", { name: "Download" }).click(),
@@ -225,7 +219,7 @@ test("a post and its file outlast the server, their author's browser and 400 day
   const verify = async (code, file) =>
     JSON.parse(await machine.run(code, "verify", file, QUOTE.name, "--key", key, "--json")).result;
   const then = await verify(0, "then.jsonl");
-  assert.ok(Date.parse(then.existedBefore) <= backupMs, then.existedBefore);
+  assertPast(then.existedBefore);
   await exportTo(later, machine.file("now.jsonl"));
   assert.deepEqual((await verify(5, "now.jsonl")).posts, then.posts);
 

@@ -1,12 +1,12 @@
-// Runs the starter's Worker and its page in the past, so that the present is many days later for them, with no clock changed.
+// Runs the starter's Worker in the past, so that the present is many days later for it. Its pages follow the deployment's clock.
 
 /** @import { UserMachine } from "./release.mjs" */
 
 /** While the Worker is in the past, each alarm rings this soon. So none is still waiting when its time has long passed. */
 const ALARM_MS_MAX = 5_000;
 
-/** Sets the clock of this realm back. It needs nothing from this module, so a page can run it too. @param {number} ms */
-export function setClockBack(ms) {
+/** Sets the clock of this realm back. It needs nothing from this module, so the Worker can run its text. @param {number} ms */
+function setClockBack(ms) {
   const RealDate = Date;
   const now = () => RealDate.now() - ms;
   globalThis.Date = new Proxy(RealDate, {
