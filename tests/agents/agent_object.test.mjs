@@ -6,10 +6,11 @@ import fs from "node:fs";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { Webhook } from "standardwebhooks";
-import { contentText, Endpoint, readContent } from "../../target/client-package/dist/node.js";
+import { Endpoint, readContent } from "../../target/client-package/dist/node.js";
 import { verify } from "../../target/client-package/dist/verify.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { Deployment } from "../support/deployment.mjs";
+import { talk, texts } from "../support/object_posts.mjs";
 import { makeProject, root, tool } from "../support/project.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
 
@@ -18,8 +19,6 @@ const HOUR_MS = 3_600_000;
 
 /** Waits through at least one quiet time of an agent. */
 const eventually = (what, probe) => until(what, probe, 4 * SOON_MS, 250);
-const texts = (endpoint, name) =>
-  Array.fromAsync(endpoint.history(`agent:${name}`), ({ content }) => contentText(content));
 const hasText = (endpoint, name, text) =>
   eventually(`"${text}" of ${name}`, async () => (await texts(endpoint, name)).includes(text));
 
@@ -79,6 +78,31 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * SOON
     await objects.call("rester", "start");
     await hasText(rita, "rester", "re: are you there?");
     assert.deepEqual((await objects.call("rester", "log")).errors, []);
+  });
+
+  test("comes to rest only when its running handler has returned", async (t) => {
+    const ivan = await person(t, "ivan");
+    await objects.call("busy", "start");
+    await ivan.send("agent:busy", "stuck");
+    await eventually("the handler", async () => (await objects.call("busy", "log")).handled.length > 0);
+    await objects.call("busy", "beginRest");
+    // Only an open agent signs this post.
+    await ivan.send("agent:busy", "quiet");
+    await objects.call("busy", "release");
+    await eventually("its rest", async () => (await objects.call("busy", "stored")).alarm === null);
+    const { handled, errors } = await objects.call("busy", "log");
+    assert.deepEqual({ handled, errors }, { handled: ["stuck"], errors: [] });
+  });
+
+  test("is opened by a second instance of its object only when the first has closed it", async (t) => {
+    assert.equal(await objects.call("saved", "reload"), true);
+    await objects.call("saved", "start");
+    await talk(await person(t, "judy"), "saved", "still there?");
+    assert.deepEqual((await objects.call("saved", "log")).errors, []);
+  });
+
+  test("lets its timers run while a loop yields", async () => {
+    assert.equal(await objects.call("yielding", "yields"), true);
   });
 
   test("leaves memory while it sleeps", async () => {
@@ -166,7 +190,9 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * SOON
     );
   });
 
-  test("is opened by its alarm alone after the process is killed, and finishes its post", async (t) => {
+  test("is opened by its alarm alone after the process is killed, and finishes its post; a sleeping one wakes for a post", async (t) => {
+    await killed.call("dormant", "start");
+    await eventually("its sleep", async () => (await killed.call("dormant", "stored")).unclosed === 0);
     await (await person(t, "dave")).close();
     await killed.call("phoenix", "start");
     killed.lost.add("/phoenix/webhook");
@@ -179,6 +205,7 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * SOON
     await killed.call("phoenix", "hold");
     const dave = await person(t, "dave");
     await hasText(dave, "phoenix", "are you there?");
+    await talk(dave, "dormant", "wake up");
   });
 
   test("keeps a message whose handler fails, goes on with other conversations, and tries again by itself", async (t) => {

@@ -4,11 +4,11 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { Webhook } from "standardwebhooks";
-import { approvals } from "../../target/approvals-package/dist/index.js";
 import { retireDevice } from "../../target/client-package/dist/app.js";
-import { contentText, Endpoint } from "../../target/client-package/dist/node.js";
+import { Endpoint } from "../../target/client-package/dist/node.js";
 import { AgentObjects } from "../support/agent_objects.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
+import { replied, talk } from "../support/object_posts.mjs";
 import { OPERATOR, operate } from "../support/operator.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
@@ -43,23 +43,12 @@ async function device(t, user, storageName = user) {
   return endpoint;
 }
 
-/** Sends a text to an object, and waits for its reply. */
-async function talk(endpoint, name, text) {
-  await endpoint.send(`agent:${name}`, text, { until: "stored" });
-  await replied(endpoint, name, text);
-}
-
-function replied(endpoint, name, text) {
-  const texts = () => Array.fromAsync(endpoint.history(`agent:${name}`), ({ content }) => contentText(content));
-  return eventually(`the reply to "${text}"`, async () => (await texts()).includes(`re: ${text}`));
-}
-
 /** Waits until the agent has been opened more than `openings` times, and has closed with nothing due soon. Returns its log. */
 function asleep(name, openings = 0) {
   const logIfAsleep = async () => {
     const log = await objects.call(name, "log");
     const { unclosed, alarm } = await objects.call(name, "stored");
-    const isLater = alarm > Date.now() + 60_000 || alarm % 3_600_000 === 0;
+    const isLater = alarm > Date.now() + 60_000;
     return log.openings > openings && unclosed === 0 && isLater && objects.call(name, "log");
   };
   // Falling asleep takes ten seconds, so frequent looks would gain nothing.
@@ -143,23 +132,18 @@ describe("a wake", { concurrency: true, timeout: 12 * SOON_MS }, () => {
     await assert.rejects(other.forget("user:fay"), { code: "invalid-address" });
   });
 
-  test("reads a rejection whose webhook was lost before it counts an approval", async (t) => {
-    const phone = await device(t, "bea", "phone");
-    const stolen = await device(t, "bea", "stolen");
-    await objects.call("bank", "order", "user:bea", "loan");
-    const [rejected, approved] = await Promise.all([phone, stolen].map((one) => approvals(one).next()));
-    await asleep("bank");
-    objects.lost.add("/bank/webhook");
-    await rejected.reject();
-    await phone.settled();
-    await phone.close();
-    objects.lost.delete("/bank/webhook");
-    await approved.approve();
-    const results = async () => (await objects.call("bank", "log")).results[0];
-    assert.equal(await eventually("the result", results), "loan rejected");
+  test("comes for the post of a device that leaves at once, and the device gets the reply when it returns", async (t) => {
+    await objects.call("bank", "start");
+    const bea = await device(t, "bea");
+    await talk(bea, "bank", "first");
+    const { openings } = await asleep("bank");
+    await bea.send("agent:bank", "in passing", { until: "stored" });
+    await bea.close();
+    await eventually("the wake", async () => (await objects.call("bank", "log")).openings > openings);
+    await replied(await device(t, "bea"), "bank", "in passing");
   });
 
-  test("comes for a new user's decision at the limit of subscriptions, which is reported once", async (t) => {
+  test("comes for a new user's post at the limit of subscriptions, which is reported once", async (t) => {
     await objects.call("full", "start");
     const old = await Promise.all(
       Array.from({ length: SUBSCRIPTIONS_MAX - 1 }, (_, at) => device(t, "otto", `old-${at}`)),
@@ -169,24 +153,18 @@ describe("a wake", { concurrency: true, timeout: 12 * SOON_MS }, () => {
     await Promise.all(old.map((one) => one.close()));
     await asleep("full");
 
-    const requests = {};
-    for (const user of ["nina", "noah"]) {
-      const list = approvals(await device(t, user));
-      await objects.call("full", "order", `user:${user}`, user);
-      requests[user] = await list.next();
+    const nina = await device(t, "nina");
+    const noah = await device(t, "noah");
+    for (const one of [nina, noah]) {
+      await talk(one, "full", "first");
       await asleep("full");
     }
-    const log = () => objects.call("full", "log");
-    const approve = async (user) => {
-      await requests[user].approve();
-      await eventually(`${user}'s result`, async () => (await log()).results.includes(`${user} approved`));
-    };
-    await approve("noah");
+    await talk(noah, "full", "wake up");
     // Neither the second user nor the sweep may take the first user's subscription.
     await objects.call("full", "maintain");
     await asleep("full");
-    await approve("nina");
-    const { errors } = await log();
+    await talk(nina, "full", "wake up");
+    const { errors } = await objects.call("full", "log");
     assert.equal(errors.length, 1, errors.join("\n"));
     assert.match(errors[0], /no more push subscriptions/);
   });
@@ -207,25 +185,6 @@ describe("a wake", { concurrency: true, timeout: 12 * SOON_MS }, () => {
       new RegExp(`${cem.address} is quarantined`),
     );
     await talk(dana, "worn", "third");
-  });
-
-  test("approves nothing while a damaged conversation may have a rejection, and does not ask that device again", async (t) => {
-    const team = [await device(t, "olga"), await device(t, "paul")];
-    const order = (key) => objects.call("torn", "order", ["user:olga", "user:paul"], key);
-    const log = () => objects.call("torn", "log");
-    await order("first");
-    const [hers, his] = await Promise.all(team.map((one) => approvals(one).next()));
-    await talk(team[0], "torn", "certified");
-    await asleep("torn");
-    await objects.call("torn", "damage", team[0].address);
-    await hers.reject();
-    await his.approve();
-    const isReport = (error) => error.includes('"first" is not approved') && error.includes(team[0].address);
-    await eventually("the report", () => log().then(({ errors, results }) => errors.some(isReport) || results[0]));
-    await order("second");
-    await (await approvals(team[1]).next()).approve();
-    await eventually("the result", async () => (await log()).results.includes("second approved"));
-    assert.deepEqual((await log()).results, ["second approved"]);
   });
 });
 

@@ -4,15 +4,14 @@ import assert from "node:assert/strict";
 import { DatabaseSync } from "node:sqlite";
 import { test } from "node:test";
 import { ObjectDatabase } from "../../target/client-package/dist/endpoint/durable_object/database.js";
-import { writeTable } from "../../target/client-package/dist/endpoint/host/sql_tables.js";
 import { chooseSeed, seededRandom } from "../support/random.mjs";
 
 const PACKED = "certified_records";
 const PLAIN = "plain";
 const PACKED_IN_SQL = `conclave/agent/${PACKED}`;
 
-/** The bytes of the records of a request, its decision, its outcome and a reply. */
-const APPROVAL = [1_960, 1_960, 3_240, 680];
+/** The bytes of four records. Without packs, three of them would each need an overflow page. */
+const RECORD_BYTES = [1_960, 1_960, 3_240, 680];
 
 function open() {
   const sqlite = new DatabaseSync(":memory:");
@@ -31,16 +30,11 @@ function open() {
   };
 }
 
-test("packs answer every lookup as a plain table does, also among rows from before packs", async () => {
+test("packs answer every lookup as a plain table does", async () => {
   const random = seededRandom(chooseSeed());
-  const { run, write, read } = open();
+  const { write, read } = open();
   const anyKey = () => [["a", "ab", "b"][random(3)], random(40)];
   const anyValue = () => new Uint8Array(random(2) ? random(20) : random(9_000)).fill(random(256));
-  for (let count = 0; count < 30; count += 1) {
-    const row = [anyKey(), anyValue()];
-    writeTable(run, [PACKED_IN_SQL, ...row]);
-    await write(PLAIN, ...row);
-  }
   for (let step = 1; step <= 1_000; step += 1) {
     const change = step % 400 === 0 ? [] : [anyKey(), random(3) ? anyValue() : undefined];
     for (const table of [PACKED, PLAIN]) await write(table, ...change);
@@ -56,15 +50,15 @@ test("packs answer every lookup as a plain table does, also among rows from befo
   }
 });
 
-test("the records of an approval take at most 10 KB, and each changes one row", async () => {
+test("four records of under 8 KB in all take at most 10 KB, and each changes one row", async () => {
   const { number, write } = open();
   const users = 10;
   const rounds = 30;
   for (let round = 0; round < rounds; round += 1)
     for (let user = 0; user < users; user += 1)
-      for (const [index, bytes] of APPROVAL.entries())
-        await write(PACKED, [String(user).padStart(47), round * APPROVAL.length + index], new Uint8Array(bytes));
-  assert.equal(number("SELECT total_changes()"), users * rounds * APPROVAL.length);
+      for (const [index, bytes] of RECORD_BYTES.entries())
+        await write(PACKED, [String(user).padStart(47), round * RECORD_BYTES.length + index], new Uint8Array(bytes));
+  assert.equal(number("SELECT total_changes()"), users * rounds * RECORD_BYTES.length);
   const bytes = (number("PRAGMA page_count") * number("PRAGMA page_size")) / (users * rounds);
   assert.ok(bytes <= 10_000, `${bytes} bytes`);
   assert.ok(number(`SELECT max(length(value)) FROM "${PACKED_IN_SQL}"`) < 20_000);

@@ -80,6 +80,7 @@ export class Agent extends AgentObject {
     if (text.startsWith("quiet") || text.startsWith("re: ")) return undefined;
     if (text === "refused" && !this.ctx.storage.kv.get("isMended")) throw new Error("refused by the app");
     if (text === "stuck") return this.#untilReleased();
+    if (text === "late") return this.#untilReleased().then(() => "re: late");
     if (text === "slow") return scheduler.wait(1_000);
     if (text.startsWith("bad")) return text === "bad: long" ? "x".repeat(40_000) : null;
     return `re: ${text}`;
@@ -94,7 +95,7 @@ export class Agent extends AgentObject {
     return updateWasmPeak();
   }
 
-  /** Ends the handler of the text `stuck`. */
+  /** Ends the handlers of the texts `stuck` and `late`. */
   release() {
     this.#log.isReleased = true;
   }
@@ -111,6 +112,18 @@ export class Agent extends AgentObject {
   onError(error, ids) {
     this.#log.errors.push(error.message);
     super.onError(error, ids);
+  }
+
+  /** Does what Vite's plugin does after a save. Returns whether the first instance's endpoint had closed when the second's opened. */
+  async reload() {
+    let hasClosed = false;
+    await this.use((endpoint) => void endpoint.closed.then(() => (hasClosed = true)));
+    return new Agent(this.ctx, this.env).use(() => hasClosed);
+  }
+
+  /** Calls `rest` without waiting for it. */
+  beginRest() {
+    void this.rest();
   }
 
   /** Whether a timer fires while a loop yields. */

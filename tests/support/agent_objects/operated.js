@@ -1,10 +1,9 @@
 // @ts-nocheck
-// An app that has only `@conclave/client`: its backend, a plain `AgentObject` and the operator's route. `POST /NAME/METHOD` calls a method.
+// An app with its backend, an `AgentObject` and the operator's route. `POST /NAME/METHOD` calls a method.
 
 import { contentText } from "@conclave/client";
 import { AgentObject, agentWithSecret, routeOperator } from "@conclave/client/cloudflare";
 import { routeConclave } from "conclave/worker";
-import { placesOf } from "./places.js";
 
 export { ConclaveEntrypoint, ConclaveRegistry, ConclaveSequencer, ConclaveShard } from "conclave/worker";
 
@@ -22,8 +21,17 @@ export class Agent extends AgentObject {
     this.ctx.storage.kv.put("deployed", options);
   }
 
-  placesOf(text) {
-    return placesOf(this.ctx.storage, text);
+  deleteValue(key) {
+    return this.use(({ values }) => values.delete(key));
+  }
+
+  /** Whether a table or `kv` contains a text. Does not open the agent. */
+  isStored(text) {
+    const { sql, kv } = this.ctx.storage;
+    const has = (cell) => (cell instanceof ArrayBuffer ? new TextDecoder().decode(cell) : String(cell)).includes(text);
+    const tables = sql.exec("SELECT name FROM sqlite_master WHERE type = 'table' AND name GLOB 'conclave*'").toArray();
+    const cells = tables.flatMap(({ name }) => [...sql.exec(`SELECT * FROM "${name}"`).raw()].flat());
+    return [...cells, JSON.stringify([...kv.list()])].some(has);
   }
 }
 

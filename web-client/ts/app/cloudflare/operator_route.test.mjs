@@ -1,0 +1,108 @@
+// Which requests of the operator's route reach the agent. tests/agents/object_operator.test.mjs has a real object behind it.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { agentWithSecret, routeOperator } from "./operator_route.ts";
+
+const SECRET = "a-secret-of-32-characters-or-more";
+const HEADERS = { authorization: `Bearer ${SECRET}`, "content-type": "application/json" };
+const ERASURE = { user: "user:ann", devices: [`agent:u-${"a".repeat(26)}`] };
+const HEALTH = { path: "health", method: "GET", body: null };
+
+/** Objects that answer with the call that they have got. */
+const ECHOES = {
+  getByName: (name) => ({
+    conclaveErase: async (erasure) => ({ status: 200, body: { name, erasure } }),
+    conclaveHealth: async () => ({ status: 200, body: { name } }),
+  }),
+};
+
+/** Without arguments, it is a valid call of `erase`. */
+async function call({
+  path = "erase",
+  headers,
+  authenticateOperator = agentWithSecret("desk", SECRET),
+  agents = ECHOES,
+  ...init
+} = {}) {
+  const request = new Request(`https://app.example/conclave/agent-operator/${path}`, {
+    method: "POST",
+    body: JSON.stringify(ERASURE),
+    headers: { ...HEADERS, ...headers },
+    ...init,
+  });
+  const response = await routeOperator(request, agents, { authenticateOperator });
+  assert.equal(response.headers.get("cache-control"), "no-store");
+  return { status: response.status, ...(await response.json()) };
+}
+
+async function assertRefused(status, code, options) {
+  assert.partialDeepStrictEqual(await call(options), { status, code, retryable: false });
+}
+
+test("the operator's secret selects the agent, and a proxy's cookie does no harm", async () => {
+  assert.deepEqual(await call({ headers: { cookie: "proxy=1" } }), { status: 200, name: "desk", erasure: ERASURE });
+  assert.deepEqual(await call(HEALTH), { status: 200, name: "desk" });
+});
+
+test("other paths are left to the app, with their bodies unread", async () => {
+  for (const path of ["/", "/conclave/agent-operator/erase/all", "/app/conclave/agent-operator/erase"]) {
+    const request = new Request(`https://app.example${path}`, { method: "POST", headers: HEADERS, body: "{}" });
+    assert.equal(await routeOperator(request, ECHOES, { authenticateOperator: assert.fail }), null);
+    assert.equal(request.bodyUsed, false);
+  }
+});
+
+test("a wrong secret is refused, and so is every caller if the app's secret is missing or short", async () => {
+  for (const authorization of ["", "Bearer desk", `Bearer ${SECRET}x`, SECRET])
+    for (const target of [{}, HEALTH])
+      await assertRefused(401, "unauthenticated", { ...target, headers: { authorization } });
+  for (const secret of [undefined, "", "x".repeat(31)]) {
+    const headers = { authorization: `Bearer ${secret}` };
+    await assertRefused(401, "unauthenticated", { headers, authenticateOperator: agentWithSecret("desk", secret) });
+  }
+});
+
+test("a page, a cookie and a user are refused, even if the app would let them in", async () => {
+  await assertRefused(403, "permission-denied", { headers: { origin: "https://app.example" } });
+  const byCookie = ({ headers }) => (headers.has("cookie") ? { agent: "desk" } : null);
+  await assertRefused(401, "unauthenticated", { headers: { cookie: "session=1" }, authenticateOperator: byCookie });
+  await assertRefused(403, "permission-denied", { authenticateOperator: () => ({ user: "ann" }) });
+});
+
+test("a wrong method, parameter, type or length is refused", async () => {
+  await assertRefused(405, "unimplemented", { path: "health" });
+  await assertRefused(405, "unimplemented", { method: "GET", body: null });
+  await assertRefused(400, "invalid-options", { path: "erase?dry-run" });
+  await assertRefused(400, "invalid-options", { headers: { "content-type": "text/plain" } });
+  const endless = new ReadableStream({ pull: (stream) => stream.enqueue(new Uint8Array(10_000)) });
+  await assertRefused(413, "too-large", { body: endless, duplex: "half" });
+});
+
+test("a body that does not name exactly one user and her devices is refused", async () => {
+  const notUtf8 = Buffer.from('{"user":"user:\xff"}', "latin1");
+  for (const body of [
+    "",
+    "{",
+    "[]",
+    notUtf8,
+    '{"user":"user:ann","user":"user:ben"}',
+    '{"user":"user:ann","agent":"till"}',
+  ])
+    await assertRefused(400, "invalid-options", { body });
+  for (const user of [undefined, 7, "ann", "agent:ann", "user:", "user:\ud800"])
+    await assertRefused(400, "invalid-address", { body: JSON.stringify({ user }) });
+  for (const devices of ['"all"', '["agent:till"]', "[".repeat(60_000) + "]".repeat(60_000)])
+    await assertRefused(400, "invalid-address", { body: `{"user":"user:ann","devices":${devices}}` });
+});
+
+test("an error of the app or of the object is worth another call, and only the log gets its text", async (t) => {
+  const logged = t.mock.method(console, "error", () => undefined);
+  const fail = () => Promise.reject(new Error("the app's own words"));
+  for (const options of [{ authenticateOperator: fail }, { agents: { getByName: () => ({ conclaveErase: fail }) } }]) {
+    const { message, ...answer } = await call(options);
+    assert.deepEqual(answer, { status: 503, code: "unavailable", retryable: true });
+    assert.doesNotMatch(message, /own words/);
+  }
+  assert.equal(logged.mock.callCount(), 2);
+});
