@@ -79,11 +79,20 @@ pub(crate) async fn send(
 
 impl World {
     fn create(&self, name: &str, digest: &[u8], length: usize) -> Result<CreateUploadResponse, Status> {
+        self.create_as(by(name), digest, length)
+    }
+
+    pub(crate) fn create_as(
+        &self,
+        context: CallContext,
+        digest: &[u8],
+        length: usize,
+    ) -> Result<CreateUploadResponse, Status> {
         let request = CreateUploadRequest {
             content_digest: digest.to_vec().into(),
             content_length: length as u64,
         };
-        self.run(call::<CreateUpload>(&self.client(), &request, by(name)))
+        self.run(call::<CreateUpload>(&self.client(), &request, context))
     }
 
     pub(crate) fn ticket(&self, name: &str, file: &File) -> Result<String, Status> {
