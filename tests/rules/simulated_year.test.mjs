@@ -2,22 +2,18 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { APPROVAL_LIMITS } from "../../apps/approvals/src/delivery/rules/limits.ts";
 import { LIMITS } from "../../web-client/ts/rules/limits.ts";
 import { SMALL_LIMITS } from "../support/year/limits.mjs";
 import { MISTAKES, sourceWith } from "../support/year/mistakes.mjs";
 import { liveYears, QUICK_YEARS } from "../support/year/run.mjs";
 
-test("an app keeps its promises through a few simulated years, in which requests end in every way", async ({
-  signal,
-}) => {
-  const { outcomes } = await liveYears(1, QUICK_YEARS, { signal });
-  assert.deepEqual(Object.keys(outcomes).sort(), ["approved", "expired", "rejected", "withdrawn"]);
+test("an app keeps its promises through a few simulated years", async ({ signal }) => {
+  const { replies } = await liveYears(1, QUICK_YEARS, { signal });
+  assert.ok(replies > 20 * QUICK_YEARS, `only ${replies} replies`);
 });
 
-test("the year shrinks every limit of an endpoint and of its approvals", () => {
-  for (const [name, limit] of Object.entries({ ...LIMITS, ...APPROVAL_LIMITS }))
-    assert.ok(SMALL_LIMITS[name] < limit, name);
+test("the year shrinks every limit of an endpoint", () => {
+  for (const [name, limit] of Object.entries(LIMITS)) assert.ok(SMALL_LIMITS[name] < limit, name);
 });
 
 // Only the layer `agents` searches for them, so this tells sooner that a change has removed one.

@@ -1,13 +1,10 @@
-// Lets Node run the TypeScript sources of the client and the approvals, so that the tests of their rules wait for no build.
+// Lets Node run the TypeScript sources of the client, so that the tests of its rules wait for no build.
 // Node strips the types itself. But the sources import each other by the names of their built files, and this maps those names back.
 //
 //   node_modules/.bin/node --import ./tests/support/sources.mjs web-client/ts/rules/push.test.mjs
 
 import { existsSync } from "node:fs";
 import { enableCompileCache, registerHooks } from "node:module";
-
-const CLIENT = new URL("../../web-client/ts/", import.meta.url);
-const CLIENT_ENTRY = /^@conclave\/client(?:\/(.+))?$/;
 
 /** Only a build generates the wasm module's glue. A test that starts the module belongs in `tests/clients`. */
 const GLUE = "/conclave_web_client.js";
@@ -18,8 +15,6 @@ const EMPTY_MODULE = "data:text/javascript,";
  * @param {string} specifier @param {string} parent
  */
 function sourceOf(specifier, parent) {
-  const entry = CLIENT_ENTRY.exec(specifier);
-  if (entry) return new URL(`${entry[1]?.replace("-", "_") ?? "index"}.ts`, CLIENT).href;
   if (specifier.endsWith(GLUE)) return EMPTY_MODULE;
   if (!specifier.startsWith(".")) return specifier;
   const source = new URL(specifier.replace(/\.js$/, ".ts"), parent);

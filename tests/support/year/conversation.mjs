@@ -6,7 +6,6 @@
 
 import { readContent } from "../../../web-client/ts/rules/content/read.ts";
 import { ConclaveError } from "../../../web-client/ts/rules/errors.ts";
-import { kindOf } from "../../../web-client/ts/app/users/rules/judgement.ts";
 import { digestOf } from "./identity.mjs";
 import { SECOND } from "./scheduler.mjs";
 
@@ -54,11 +53,8 @@ class Side {
   /** The members that this one knows to have a used-up quota. */
   #fullMembers = new Set();
   #unpublished = [];
-  /** How many of the published posts this member has read, and how many it knows to exist. */
+  /** How many of the published posts this member has read. */
   #read = 0;
-  #head = 0;
-  /** The last post whose notice has not fitted into its author's quota. */
-  #droppedNotice = -1;
   #isSyncDue = false;
   /** The post that this member has waited for `since` a time, and the `waits` that it has reported. */
   #stall;
@@ -93,9 +89,8 @@ class Side {
     }
     const json = JSON.stringify(content);
     const hash = `pit_${digestOf(postId)}`;
-    const reading = readContent(content);
-    const words = { kind: kindOf(reading), at: reading.context?.at };
-    const post = { postId, hash, author: engine.address, ...words, content, json, signedBy: [], storedBy: [] };
+    const at = readContent(content).context?.at;
+    const post = { postId, hash, author: engine.address, at, content, json, signedBy: [], storedBy: [] };
     if (key !== undefined) this.byKey.set(key, post);
     this.phase = "stored";
     this.unfinished.add(post);
@@ -150,17 +145,6 @@ class Side {
     if (this.verdict === "used-up") engine.emit({ kind: "quota", address, usedUpBy: this.#usedUpBy });
     for (const [post, progress] of this.open) this.#emitPost(post, progress);
     this.#reviewStall();
-  }
-
-  /** Learns how far the conversation goes. Until then, a stream that lags looks complete. */
-  refreshHead() {
-    this.#head = this.topic.published.length;
-  }
-
-  get readState() {
-    if (this.verdict !== "read") return this.verdict === "blocked" ? "blocked" : "over-quota";
-    if (!this.engine.isOnline || this.#read < this.#head) return "behind";
-    return this.#droppedNotice >= this.certified ? "notices-full" : "complete";
   }
 
   syncSoon() {
@@ -235,7 +219,6 @@ class Side {
       const post = topic.published[this.#read];
       if (this.open.has(post)) continue;
       if (engine.contacts.hasRoomForNotice(post, this)) this.#report(post, "sent");
-      else this.#droppedNotice = this.#read;
     }
     for (const side of topic.sides) {
       const member = side.engine.address;

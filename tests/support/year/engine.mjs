@@ -9,7 +9,6 @@ import { ConclaveError } from "../../../web-client/ts/rules/errors.ts";
 import { Contacts } from "./contacts.mjs";
 import { Topic } from "./conversation.mjs";
 import { MemoryDatabase } from "./database.mjs";
-import { REGISTRY_KEY } from "./identity.mjs";
 import { DAY, SECOND } from "./scheduler.mjs";
 
 /** How long a first post waits for the deployment: the engine's `ATTACH_WAIT_MS`. */
@@ -31,13 +30,7 @@ export class Engine {
   onlineSince = Infinity;
   /** How many calls it has got. */
   calls = 0;
-  /** Resolves when the Registry has answered this opening's first report. `ownDevices` has its latest answer. */
-  reported;
-  ownDevices;
-  /** Gets each value that is written. */
-  onValue = () => {};
   #hasNetwork = true;
-  #offlineSince = 0;
   #isReportDue = false;
   #sequence = 0;
   #waitingForDelivery = [];
@@ -61,22 +54,11 @@ export class Engine {
     return this.onlineSince < Infinity;
   }
 
-  wasOnlineAfter(time) {
-    return this.isOnline || this.#offlineSince > time;
-  }
-
-  #setOnline(isOnline) {
-    const { now } = this.world.time;
-    if (this.isOnline) this.#offlineSince = now;
-    this.onlineSince = isOnline ? now : Infinity;
-  }
-
   attach(process) {
     if (this.processes.size === 0) {
       this.live = new LiveState();
       this.#emitConnection("connecting");
       for (const side of this.sides.values()) side.reportAll();
-      this.reported = Promise.withResolvers();
       this.#reportOpened();
       this.world.time.after(this.world.time.tripMs(), () => this.reconnect());
     }
@@ -86,7 +68,7 @@ export class Engine {
   detach(process) {
     this.processes.delete(process);
     if (this.processes.size > 0) return;
-    this.#setOnline(false);
+    this.onlineSince = Infinity;
     this.#waitingForDelivery = [];
     this.#waitingForConnection = [];
     this.#queuedSends = new Map();
@@ -105,14 +87,12 @@ export class Engine {
   /** Brings the connection in line with the network and the Registry. */
   reconnect() {
     if (this.processes.size === 0 || (this.isOnline && this.reachesDeployment)) return;
-    this.#setOnline(this.reachesDeployment);
+    this.onlineSince = this.reachesDeployment ? this.world.time.now : Infinity;
     if (this.isOnline && this.#isReportDue) this.#reportOpened();
     this.#emitConnection(this.isOnline ? "online" : "offline");
-    for (const side of this.isOnline ? this.sides.values() : []) {
-      side.refreshHead();
-      side.syncSoon();
-    }
-    if (this.isOnline) for (const resume of this.#waitingForConnection.splice(0)) resume();
+    if (!this.isOnline) return;
+    for (const side of this.sides.values()) side.syncSoon();
+    for (const resume of this.#waitingForConnection.splice(0)) resume();
   }
 
   /** Like `opened_reports.ts`. */
@@ -120,8 +100,6 @@ export class Engine {
     this.#isReportDue = !this.reachesDeployment;
     if (this.#isReportDue || this.identity.user === undefined) return;
     this.world.registry.reportOpened(this.address);
-    this.ownDevices = this.world.registry.lookUp(this.address, this.identity.user).devices;
-    this.reported.resolve();
     this.#cancelReport = this.world.time.after(DAY, () => this.#reportOpened());
   }
 
@@ -240,10 +218,9 @@ export class Engine {
     return [id, message, this.contacts.standingOf(author), id, hash];
   }
 
-  async peek(from, waits, authors = []) {
-    const isWanted = ({ id, post }) => Number(id) >= from && (authors.length === 0 || authors.includes(post.author));
+  async peek(from, waits) {
     for (;;) {
-      const delivery = this.inbox.values().find(isWanted);
+      const delivery = this.inbox.values().find(({ id }) => Number(id) >= from);
       if (delivery !== undefined || !waits) return delivery && this.#raw(delivery);
       await new Promise((resume) => this.#waitingForDelivery.push(resume));
     }
@@ -315,7 +292,6 @@ export const OPERATIONS = {
       },
     );
     if (values[0] === values[1]) return values;
-    engine.onValue(key, values[1]);
     engine.emit({ kind: "value", key });
     return values;
   },
@@ -354,15 +330,9 @@ export const OPERATIONS = {
     engine.contacts.choose(choice, await engine.lookUp(address));
     engine.emit({ kind: "contacts" });
   },
-  readState: ({ sides }, address) => sides.get(address)?.readState ?? "complete",
-  refreshHeads: (engine, addresses) =>
-    engine.roundTrip(() => addresses.forEach((address) => engine.sides.get(address)?.refreshHead())),
   principal: async (engine, agent) => (await engine.pin(agent))?.principalId,
-  isRegistered: async (engine, agent) => (await engine.pin(agent)) !== undefined,
-  registryKey: () => REGISTRY_KEY,
-  signStatement: ({ identity }) => [JSON.stringify(identity.card), identity.jws],
-  isSigned: () => true,
-  reportedOpen: (engine) => engine.reported.promise.then(() => engine.ownDevices),
+  // Its conversations are always loaded.
+  load: () => undefined,
   clockOffset: () => 0,
   // Every sender of the year uses the `PostWriter`, for which a sign-out has waited by then.
   holdSends: () => undefined,

@@ -1,7 +1,7 @@
 // @ts-nocheck
 // What can happen in a year. To add an event, add an entry to `EVENTS`.
 //
-// An event names its device or request by a number, which `pick` applies to the candidates. With no candidate, it does nothing. So
+// An event names its device or process by a number, which `pick` applies to the candidates. With no candidate, it does nothing. So
 // every list of events is valid, also after fast-check has removed some.
 
 import * as fc from "fast-check";
@@ -11,55 +11,36 @@ import { USERS } from "./world.mjs";
 
 const [ANN, BEN, CEM, MAL] = USERS;
 
-export const weighted = (...pairs) => fc.oneof(...pairs.map(([weight, arbitrary]) => ({ weight, arbitrary })));
-export const upTo = (max) => fc.nat({ max });
+const weighted = (...pairs) => fc.oneof(...pairs.map(([weight, arbitrary]) => ({ weight, arbitrary })));
+const upTo = (max) => fc.nat({ max });
 
 export const which = upTo(999);
 export const user = fc.constantFrom(ANN, BEN, CEM);
-export const verdict = weighted([3, fc.constant("approve")], [1, fc.constant("reject")]);
-const choice = { which, request: which, verdict };
 const faultMs = fc.constantFrom(5 * SECOND, 2 * MINUTE, HOUR);
-export const terms = {
-  to: fc.constantFrom([ANN], [BEN], [CEM], [ANN, BEN], [ANN, BEN], [ANN, BEN, CEM]),
-  need: fc.constantFrom(1, 1, 2),
-  causedBy: fc.constantFrom(undefined, ANN, BEN, CEM),
-  openMs: fc.constantFrom(10 * MINUTE, DAY, 7 * DAY, 7 * DAY, 45 * DAY),
-  isAwaited: fc.boolean(),
-};
 
 /** The time after an event. Some events overlap, and most are followed by a check. */
 const pauseMs = weighted([4, upTo(300)], [9, fc.constant(SOON + SECOND)], [2, upTo(DAY)], [1, upTo(45 * DAY)]);
 
 export const pick = (list, number) => list[number % list.length];
 export const openDevices = ({ devices }) => devices.filter(({ isOpen, isRetired }) => isOpen && !isRetired);
-export const readyOn = ({ shown }) => shown.requests.filter(({ isReady }) => isReady);
-const deciders = (world) => openDevices(world).filter((device) => readyOn(device).length > 0);
 
-export function ask({ shop }, { which, ...terms }) {
+/** Returns an open device of a user. If she has none, she returns to her last one, or takes a new one. */
+export function deviceOf(world, user, which) {
+  const open = openDevices(world).filter((device) => device.user === user);
+  const usable = world.devicesOf(user).findLast(({ isCleared, isRetired }) => !isCleared && !isRetired);
+  const device = pick(open, which) ?? usable ?? world.addDevice(user);
+  device.open();
+  return device;
+}
+
+/** The device writes without waiting in between. */
+export function writeToShop({ shop }, { page }, count = 1) {
+  for (let index = 0; index < count; index++) void page.write(shop.address);
+}
+
+export function shopWrites({ shop }, { to, which, count }) {
   const process = pick(shop.running, which);
-  if (process) shop.ask(process, { ...terms, need: Math.min(terms.need, terms.to.length) });
-}
-
-export function decide(world, { which, request, verdict }) {
-  const device = pick(deciders(world), which);
-  void device?.decide(pick(readyOn(device), request), verdict);
-}
-
-/** Asks users who are at their desks, and waits until they can decide. */
-async function askPresent(world, terms) {
-  for (const user of terms.to)
-    world
-      .devicesOf(user)
-      .findLast(({ isCleared }) => !isCleared)
-      ?.open();
-  ask(world, terms);
-  await world.pass(3 * SECOND);
-}
-
-/** For an event that needs a request, and finds none. The app asks no erased user. */
-async function askTeam(world) {
-  const to = [ANN, BEN, CEM].filter((user) => !world.operator.erasures.some((erasure) => erasure.user === user));
-  await askPresent(world, { to, need: 1, openMs: 10 * MINUTE, isAwaited: false, which: 0 });
+  if (process) void shop.write(process, to, count);
 }
 
 function restart({ shop }, { downMs, isCrash }) {
@@ -67,10 +48,15 @@ function restart({ shop }, { downMs, isCrash }) {
   for (const process of shop.running) void (isCrash ? process.crash() : process.close());
 }
 
+/** A process crashes in the middle of whatever comes next. */
+function crashSoon({ shop }, { which, writes }) {
+  shop.downMs = SECOND;
+  if (shop.running.length > 0) pick(shop.running, which).writesLeft = writes;
+}
+
 function suspend(world, user, ms) {
   if (world.registry.suspended.has(user)) return;
-  // Nothing tells the shop that a suspension is lifted, so it looks once an hour.
-  world.noteFault("suspension", { user, ms, recoveryMs: HOUR });
+  world.noteFault("suspension", { user, ms });
   world.setSuspended(user, true);
   world.time.after(ms, () => world.setSuspended(user, false));
 }
@@ -83,7 +69,7 @@ function cutOffShop(world, ms) {
 }
 
 /** After this fault, exponential backoff may wait as long as the fault has lasted. */
-export function stopRegistry(world, ms) {
+function stopRegistry(world, ms) {
   if (world.registry.isDown) return;
   world.noteFault("registry", { ms, recoveryMs: ms + SOON });
   world.registry.isDown = true;
@@ -97,116 +83,83 @@ function overQuota(world, device, ms) {
   world.time.after(ms, () => side.forceOverQuota(false));
 }
 
+/** The handler throws at this user's messages. That must delay no other user. */
+function failHandler(world, user, ms) {
+  if (world.recoveredAt(["handler"], [user]) > world.time.now) return;
+  world.noteFault("handler", { user, ms, recoveryMs: ms });
+  world.shop.failsFor.add(user);
+  world.time.after(ms, () => world.shop.failsFor.delete(user));
+}
+
+/** What may come between a device's message and its reply. */
+const OBSTACLES = {
+  restart: (world) => restart(world, { downMs: 10 * SECOND, isCrash: true }),
+  quota: (world, device) => overQuota(world, device, MINUTE),
+  handler: (world, { user }) => failHandler(world, user, 3 * MINUTE),
+  registry: (world) => stopRegistry(world, 2 * MINUTE),
+  outage: (world) => cutOffShop(world, 2 * MINUTE),
+};
+
+export const disturbance = { user, which, obstacle: fc.constantFrom(...Object.keys(OBSTACLES)), afterMs: upTo(600) };
+
+/** A user writes, and an obstacle appears at some step of the replies. Resolves with her device. */
+export async function disturbReplies(world, { user, which, obstacle, afterMs }) {
+  const device = deviceOf(world, user, which);
+  writeToShop(world, device, 3);
+  await world.pass(afterMs);
+  OBSTACLES[obstacle](world, device);
+  await world.pass(3 * SECOND);
+  return device;
+}
+
+/** The reply to a user finds no room, because she has left and the shop has filled their conversation. Resolves with her device. */
+export async function holdReply(world, { user, which }) {
+  const device = deviceOf(world, user, which);
+  failHandler(world, user, 10 * SECOND);
+  writeToShop(world, device);
+  await world.pass(3 * SECOND);
+  device.close();
+  shopWrites(world, { to: device.address, which, count: world.limits.unfinishedPosts });
+  await world.pass(SOON);
+  return device;
+}
+
 /** Each has its weight, the arbitraries of its arguments, and what it does. */
 export const EVENTS = {
-  ask: [12, { ...terms, which }, ask],
-
-  decide: [12, choice, decide],
-
-  /** The usual case: the addressees are at their desks, and decide at once. */
-  askAndDecide: [
-    6,
-    { ...terms, which, verdict },
-    async (world, { verdict, ...terms }) => {
-      await askPresent(world, terms);
-      for (const device of deciders(world)) void device.decide(readyOn(device)[0], verdict);
-    },
-  ],
-
-  /** One rejects, and then the others approve. Something may keep the shop from reading the rejection first. */
-  disagree: [
-    4,
-    { which, obstacle: fc.constantFrom("none", "restart", "quota"), signsOut: fc.boolean() },
-    async (world, { which, obstacle, signsOut }) => {
-      const showing = (key) => deciders(world).filter((device) => readyOn(device).some((one) => one.key === key));
-      const keys = () => world.shop.openRequests.map(({ key }) => key).filter((key) => showing(key).length > 1);
-      if (keys().length === 0) await askTeam(world);
-      const key = pick(keys(), which);
-      const [first, ...others] = showing(key).map((device) => [device, readyOn(device).find((one) => one.key === key)]);
-      if (first === undefined) return;
-      if (obstacle === "restart") restart(world, { downMs: 10 * SECOND, isCrash: true });
-      if (obstacle === "quota") overQuota(world, first[0], MINUTE);
-      void first[0].decide(first[1], "reject").then(() => signsOut && first[0].signOut());
-      await world.pass(obstacle === "none" ? 60 : 3 * SECOND);
-      for (const [device, request] of others) if (device.isOpen) void device.decide(request, "approve");
-    },
-  ],
-
-  /** A thief approves, and is stopped before the shop can read that. The Registry may then fail to tell the shop. */
-  approveAndBeRetired: [
-    2,
-    { which, hidesRetiring: fc.boolean() },
-    async (world, { which, hidesRetiring }) => {
-      if (deciders(world).length === 0) await askTeam(world);
-      const device = pick(deciders(world), which);
-      if (device === undefined) return;
-      cutOffShop(world, 5 * SECOND);
-      if (hidesRetiring) stopRegistry(world, 15 * SECOND);
-      void device.decide(readyOn(device)[0], "approve");
-      await world.pass(2 * SECOND);
-      world.retire(device.address);
-    },
-  ],
-
-  withdraw: [
-    3,
-    { which, times: fc.constantFrom(1, 2) },
-    ({ shop }, { which, times }) => {
-      const request = pick(shop.openRequests, which);
-      for (let time = 0; time < times && request && shop.running.length > 0; time++)
-        shop.withdraw(pick(shop.running, which + time), request);
-    },
-  ],
-
-  /** A busy hour, in which each request ends before the next one. */
-  rush: [
-    2,
-    { ...terms, count: fc.integer({ min: 3, max: 10 }) },
-    async (world, { count, ...terms }) => {
-      for (let index = 0; index < count; index++) {
-        ask(world, { ...terms, which: index, openMs: 5 * SECOND });
-        await world.pass(6 * SECOND);
-      }
-    },
-  ],
-
-  /** While one user is away, three cause more requests for her than she may have open. Then she returns. */
-  crowd: [
-    1,
-    { user, causers: fc.constant([ANN, BEN, CEM]) },
-    async (world, { user, causers }) => {
-      const devices = world.devicesOf(user).filter(({ isOpen }) => isOpen);
-      for (const device of devices) device.close();
-      for (let which = 0; which <= world.limits.openPerAddressee; which++) {
-        ask(world, {
-          to: [user],
-          need: 1,
-          causedBy: pick(causers, which),
-          openMs: 2 * MINUTE,
-          isAwaited: false,
-          which,
-        });
-        await world.pass(100);
-      }
-      await world.pass(10 * SECOND);
-      for (const device of devices) device.open();
-      await world.pass(SOON + SECOND);
-    },
-  ],
-
-  shopWrites: [
-    3,
-    { user, which, count: fc.constantFrom(1, 1, 8) },
-    ({ shop }, { user, which, count }) => {
-      const process = pick(shop.running, which);
-      if (process) void shop.write(process, user, count);
-    },
-  ],
-
   userWrites: [
-    2,
-    { which },
-    (world, { which }) => void pick(openDevices(world), which)?.page.write(world.shop.address),
+    10,
+    { user, which, count: fc.constantFrom(1, 1, 3) },
+    (world, { user, which, count }) => writeToShop(world, deviceOf(world, user, which), count),
+  ],
+
+  shopWrites: [5, { to: user, which, count: fc.constantFrom(1, 1, 8) }, shopWrites],
+
+  /** Everybody writes at once. */
+  rush: [2, {}, (world) => openDevices(world).forEach((device) => writeToShop(world, device, 2))],
+
+  disturbReplies: [5, disturbance, disturbReplies],
+
+  /** The shop crashes at one of the writes that two messages cause, such as between a reply and its acknowledgment. */
+  crashInReply: [
+    3,
+    { user, which, writes: fc.integer({ min: 1, max: 6 }) },
+    (world, { user, which, writes }) => {
+      crashSoon(world, { which: 0, writes });
+      writeToShop(world, deviceOf(world, user, which), 2);
+    },
+  ],
+
+  /** A thief writes, and is stopped before the shop has answered. */
+  writeAndBeRetired: [2, disturbance, async (world, args) => world.retire((await disturbReplies(world, args)).address)],
+
+  returnToHeldReply: [
+    1,
+    { user, which, awayMs: fc.constantFrom(MINUTE, HOUR, 2 * DAY) },
+    async (world, { awayMs, ...who }) => {
+      const device = await holdReply(world, who);
+      await world.pass(awayMs);
+      device.open();
+    },
   ],
 
   closeTab: [4, { which }, (world, { which }) => pick(openDevices(world), which)?.close()],
@@ -227,25 +180,21 @@ export const EVENTS = {
 
   clearBrowser: [1, { which }, ({ devices }, { which }) => pick(devices, which)?.clear()],
 
-  /** They push the user's own tab out of the five active devices. Then she is asked, and returns to that tab. */
+  /** They push the user's own tab out of the five active devices. Then the shop writes to her, and she writes from that tab. */
   privateWindows: [
     1,
-    { ...terms, user, which, closesOwnTab: fc.boolean() },
-    async (world, { user, closesOwnTab, ...terms }) => {
-      const own = world.addDevice(user);
-      await world.pass(SECOND);
-      if (closesOwnTab) own.close();
+    { user, which },
+    async (world, { user, which }) => {
+      const own = deviceOf(world, user, which);
       for (let count = 0; count < 5; count++) {
         const device = world.addDevice(user);
         await world.pass(SECOND);
+        writeToShop(world, device);
+        await world.pass(SECOND);
         device.clear();
       }
-      world.noteLimit("displacedDevices");
-      ask(world, { ...terms, to: [user] });
-      // A tab that stays open is active again after its daily report.
-      await world.pass(closesOwnTab ? Math.min(terms.openMs / 2, HOUR) : DAY + SOON);
-      own.open();
-      await world.pass(SOON + SECOND);
+      shopWrites(world, { to: user, which, count: 1 });
+      if (own.isOpen) writeToShop(world, own);
     },
   ],
 
@@ -276,15 +225,7 @@ export const EVENTS = {
 
   restart: [2, { downMs: fc.constantFrom(0, 10 * SECOND, DAY), isCrash: fc.boolean() }, restart],
 
-  /** A process crashes in the middle of whatever comes next. */
-  crashSoon: [
-    3,
-    { which, writes: fc.integer({ min: 1, max: 12 }) },
-    ({ shop }, { which, writes }) => {
-      shop.downMs = SECOND;
-      if (shop.running.length > 0) pick(shop.running, which).writesLeft = writes;
-    },
-  ],
+  crashSoon: [3, { which, writes: fc.integer({ min: 1, max: 12 }) }, crashSoon],
 
   secondProcess: [1, {}, ({ shop }) => !shop.options.isObject && shop.processes.length === 1 && shop.start(1)],
 
@@ -292,44 +233,30 @@ export const EVENTS = {
 
   registryFails: [1, { ms: faultMs }, (world, { ms }) => stopRegistry(world, ms)],
 
-  /** The shop's values are full when somebody decides. */
+  /** The shop's values are full when somebody writes. */
   fillValues: [
     1,
-    { ...choice, ms: fc.constantFrom(2 * MINUTE, 10 * MINUTE) },
-    async (world, { ms, ...choice }) => {
-      if (deciders(world).length === 0) await askTeam(world);
+    { user, which, ms: fc.constantFrom(2 * MINUTE, 10 * MINUTE) },
+    async (world, { user, which, ms }) => {
       const [process] = world.shop.running;
       if (process === undefined) return;
       world.noteFault("full", { ms, recoveryMs: ms + SOON });
       void world.shop.fill(process, ms);
       await world.pass(2 * SECOND);
-      decide(world, choice);
+      writeToShop(world, deviceOf(world, user, which));
     },
   ],
 
-  /** One user causes more requests than she may, adds devices, writes more than a conversation takes, and leaves before the replies. */
+  /** One user writes more than a conversation takes, and leaves before the replies. */
   flood: [
     1,
-    {
-      to: fc.constantFrom([MAL], [ANN, BEN]),
-      devices: fc.constantFrom(0, 0, 3, 13, 13),
-      messages: fc.constantFrom(3, 18),
-    },
-    async (world, { to, devices, messages }) => {
-      const terms = { need: 1, causedBy: MAL, openMs: DAY, isAwaited: false };
-      // Her new devices must have a request to fetch.
-      if (devices > 0) ask(world, { ...terms, to: [MAL], which: 0 });
-      for (let which = 0; which < world.limits.openPerCauser + 2; which++) ask(world, { ...terms, to, which });
-      for (let count = 0; count < devices; count++) {
-        const device = world.addDevice(MAL);
-        await world.pass(SECOND);
-        device.clear();
-      }
+    { stopsRegistry: fc.boolean() },
+    async (world, { stopsRegistry }) => {
       const device = world.addDevice(MAL);
       await world.pass(SECOND);
-      // Her messages then pile up, because the shop cannot check who sends them.
-      if (devices === 0) stopRegistry(world, 15 * SECOND);
-      for (let count = 0; count < messages; count++) void device.page.write(world.shop.address);
+      // Her messages may then pile up, because the shop cannot check who sends them.
+      if (stopsRegistry) stopRegistry(world, 15 * SECOND);
+      writeToShop(world, device, world.limits.unfinishedPosts + 2);
       const { unfinished } = device.engine.sideAt(world.shop.address);
       for (let ms = 0; ms < SECOND || (unfinished.size > 0 && ms < SOON); ms += 100) await world.pass(100);
       device.clear();
@@ -362,10 +289,10 @@ class Command {
 }
 
 /** Returns the arbitrary that draws one of these events. */
-export const commandOf = (events, pause = pauseMs) =>
+export const commandOf = (events) =>
   weighted(
     ...Object.entries(events).map(([name, [weight, args, happen]]) => [
       weight,
-      fc.tuple(fc.record(args), pause).map((drawn) => new Command(name, happen, ...drawn)),
+      fc.tuple(fc.record(args), pauseMs).map((drawn) => new Command(name, happen, ...drawn)),
     ]),
   );

@@ -2,19 +2,20 @@
 // Cards that pass the real checks, with signatures that cost nothing. Nobody forges one in the simulated year.
 
 import { hash } from "node:crypto";
-import { canonicalJson } from "../../../web-client/ts/rules/content/canonical.ts";
 
 const BASE32 = "abcdefghijklmnopqrstuvwxyz234567";
 
 export const digestOf = (text) => hash("sha256", text, "base64url");
-const encoded = (value) => Buffer.from(canonicalJson(value)).toString("base64url");
+const encoded = (value) => Buffer.from(JSON.stringify(value)).toString("base64url");
 
-export const REGISTRY_KEY = { kty: "OKP", crv: "Ed25519", x: digestOf("registry") };
+/** Its members are in the order that a thumbprint needs (RFC 7638). */
+const REGISTRY_KEY = { crv: "Ed25519", kty: "OKP", x: digestOf("registry") };
 
-function headerOf(x, typ) {
-  const kid = `urn:ietf:params:oauth:jwk-thumbprint:sha-256:${digestOf(canonicalJson({ ...REGISTRY_KEY, x }))}`;
-  return encoded({ alg: "Ed25519", kid, typ });
-}
+const CARD_HEADER = encoded({
+  alg: "Ed25519",
+  kid: `urn:ietf:params:oauth:jwk-thumbprint:sha-256:${digestOf(JSON.stringify(REGISTRY_KEY))}`,
+  typ: "application/vnd.sharness.agent-card+jws",
+});
 
 function deviceName(id) {
   const bits = Array.from(id, (byte) => byte.toString(2).padStart(8, "0")).join("");
@@ -32,14 +33,13 @@ export function identityOf(label, user) {
     publicKey: { ...REGISTRY_KEY, x: digestOf(label) },
     issuedAt: "2027-01-01T00:00:00Z",
   };
-  const signed = { protected: headerOf(REGISTRY_KEY.x, "application/vnd.sharness.agent-card+jws"), signature: "AA" };
+  const signed = { protected: CARD_HEADER, signature: "AA" };
   return {
     ...claims,
     label,
     user,
     address: `agent:${claims.agentName}`,
     card: { payload: encoded(claims), signatures: [signed] },
-    jws: `${headerOf(claims.publicKey.x, "application/conclave-approval+jws")}..AA`,
   };
 }
 

@@ -47,16 +47,16 @@ async function live(world, { quarters }) {
   for (let minute = 0; minute < 2; minute++) await world.pass(MINUTE);
 }
 
-function countsOf({ shop, limitsMet }) {
-  const outcomes = [...shop.requests.values()].flatMap(({ endings }) => endings[0]?.outcome ?? []);
-  return { outcomes, limits: [...limitsMet] };
+function countsOf({ messages, limitsMet }) {
+  const replies = [...messages.values()].flat().filter((name) => name.startsWith("re ")).length;
+  return { replies, limits: [...limitsMet] };
 }
 
 /** An error of a checker begins with the checker's name. */
 const kindOf = ({ message }) => message.split(":")[0];
 
 /**
- * Lives a year, and returns the `error` if it has failed. Its `counts` have the `outcomes` of its requests, and the `limits` that it has met.
+ * Lives a year, and returns the `error` if it has failed. Its `counts` have the number of the shop's `replies`, and the `limits` that it has met.
  * In every third year the shop is an `AgentObject`. With `only`, that one checker looks, and the shop is an object if the checker needs one.
  * With `explains`, fast-check shrinks a failing year, and `trace` has everything that happened in the shortest one that fails in the same way.
  */

@@ -24,11 +24,11 @@ const { liveSeed } = await import("./life.mjs");
 
 /** The one checker that looks. */
 const only = MISTAKES[values.mistake]?.foundBy;
-const totals = { outcomes: {}, limits: {} };
+const totals = { replies: 0, limits: {} };
 for (let seed = first; seed <= last && !process.exitCode; seed++) {
   const { error, trace, counts } = await liveSeed(seed, { only, explains: values.explain });
-  for (const [kind, total] of Object.entries(totals))
-    for (const name of counts[kind]) total[name] = (total[name] ?? 0) + 1;
+  totals.replies += counts.replies;
+  for (const name of counts.limits) totals.limits[name] = (totals.limits[name] ?? 0) + 1;
   for (const line of trace) console.error(line);
   if (error === undefined) continue;
   const command = `node tests/support/year/main.mjs ${seed} --explain`;

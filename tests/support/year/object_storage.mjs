@@ -17,7 +17,6 @@ export class MemoryObjectStorage {
     get: (key) => this.#values.get(key),
     put: (key, value) => this.#changed(this.#values.set(key, structuredClone(value))),
     delete: (key) => this.#changed(this.#values.delete(key)),
-    list: ({ prefix }) => [...this.#values].filter(([key]) => key.startsWith(prefix)),
   };
 
   sql = {
@@ -44,12 +43,8 @@ export class MemoryObjectStorage {
   }
 
   #run(text, values = []) {
-    // Only `exec` takes several statements.
-    if (text.includes(";")) return this.#sqlite.exec(text) ?? [];
     if (!this.#statements.has(text)) this.#statements.set(text, this.#sqlite.prepare(text));
-    const statement = this.#statements.get(text);
-    if (!text.includes("?1")) return statement.all(...values);
-    return statement.all(Object.fromEntries(values.map((value, index) => [`?${index + 1}`, value])));
+    return this.#statements.get(text).all(...values);
   }
 
   #changed() {

@@ -1,7 +1,5 @@
 // @ts-nocheck
-// The operator of an `ObjectShop`, who follows the guides: `conclave operate backup`, `restore` and `erase-user`, and a successor.
-//
-// A command ends before the next event begins. `kill` interrupts its first run, which is then repeated.
+// The operator of an `ObjectShop`, who runs `conclave operate erase-user`. The command ends before the next event begins.
 
 import { DAY, HOUR, SECOND } from "./scheduler.mjs";
 
@@ -9,8 +7,6 @@ import { DAY, HOUR, SECOND } from "./scheduler.mjs";
 const ABSENCE_MS = 60 * DAY;
 
 export class Operator {
-  /** Oldest first. */
-  backups = [];
   #world;
   #shop;
   #erasures = [];
@@ -22,76 +18,32 @@ export class Operator {
   /** The latest erasure of each user who has not returned. */
   get erasures() {
     const latest = new Map(this.#erasures.map((erasure) => [erasure.user, erasure]));
-    return [...latest.values()].filter(({ until }) => this.#world.time.now < until);
+    return [...latest.values()].filter(({ at }) => this.#world.time.now < at + ABSENCE_MS);
   }
 
-  /** When the object last forgot a user, and with her what it had reported of her. */
-  erasedAt(user) {
-    return this.#erasures.findLast((erasure) => erasure.user === user && erasure.endedAt)?.endedAt;
-  }
-
-  /** It works also while the agent is down. */
-  async backUp() {
-    const { model, object } = this.#shop;
-    const backup = { expected: model.copy(), entries: [] };
-    for (let after; after !== null; ) {
-      const page = await object.operatorCalls.copy({ after });
-      backup.entries.push(...JSON.parse(JSON.stringify(page.entries)));
-      after = page.next;
-    }
-    this.backups.push(backup);
-  }
-
-  /** The page gets the new name too, so each open tab loads it again. */
-  startSuccessor({ isLost }) {
-    const world = this.#world;
-    const open = world.devices.filter(({ isOpen }) => isOpen);
-    for (const device of open) device.close();
-    world.decisions = [];
-    this.#shop.startSuccessor({ isLost });
-    for (const device of open) device.open();
-  }
-
-  /** With `kill`, the object crashes after that many entries. */
-  async restore({ expected, entries }, kill) {
-    const shop = this.#shop;
-    await this.#untilCallsSettle();
-    const finish = shop.model.restore(expected, shop.address, shop.requests);
-    const add = async (some) => {
-      for (const entry of some) await this.#call((calls) => calls.restore(entry));
-    };
-    for (const erasure of this.erasures) erasure.isDone = false;
-    if (kill !== undefined) {
-      await add(entries.slice(0, kill));
-      shop.running[0]?.crash();
-    }
-    await add(entries);
-    finish();
-    // The backup may be older than an erasure.
-    for (const { user, receipts } of this.erasures) await this.erase(user, { receipts });
+  /** When the last erasure began. */
+  get lastErasureAt() {
+    return this.#erasures.at(-1)?.at ?? 0;
   }
 
   /** With `kill`, the object crashes after that many writes. */
-  async erase(user, { receipts, kill }) {
+  async erase(user, kill) {
     const world = this.#world;
     const shop = this.#shop;
     await this.#untilCallsSettle();
-    const erasure = { user, receipts, until: world.time.now + ABSENCE_MS, isDone: false };
+    const erasure = { user, at: world.time.now, isDone: false };
     this.#erasures.push(erasure);
     const devices = world.registry.lookUp(user).devices.map(({ agent }) => agent);
     for (const device of devices) world.retire(device);
-    if (receipts) shop.model.erase(user);
     if (kill !== undefined && shop.running.length > 0) shop.running[0].writesLeft = kill;
     const giveUpAt = world.time.now + HOUR;
-    while (!(await this.#call((calls) => calls.erase({ user, devices, receipts }))).isDone)
+    while (!(await this.#call({ user, devices })).isDone)
       if (world.time.now > giveUpAt) throw new Error(`the erasure of ${user} does not end`);
     world.registry.erase(user);
-    // Such an approval goes on, and its receipt will name her for ever.
-    const isShared = ({ key, to }) => to.length > 1 && to.includes(user) && shop.hasValuesOf(key);
-    Object.assign(erasure, { isDone: true, endedAt: world.time.now, isInTeam: shop.requests.values().some(isShared) });
+    erasure.isDone = true;
   }
 
-  /** The app must not ask a user while she is being erased, and the model must know whether a key is taken. */
+  /** The app must not write to a user while she is being erased. */
   async #untilCallsSettle() {
     const isWaiting = ({ process }) => this.#shop.running.includes(process);
     this.#shop.downMs = SECOND;
@@ -99,14 +51,14 @@ export class Operator {
   }
 
   /** Repeats a call until the object answers it. An error that says to try again counts as an empty answer. */
-  async #call(call) {
+  async #call(erasure) {
     const world = this.#world;
     const shop = this.#shop;
     for (;;) {
       if (shop.running.length === 0) shop.start(0);
       const [process] = shop.running;
       let answer;
-      call(shop.object.operatorCalls).then(
+      shop.object.erase(erasure).then(
         (value) => (answer = value),
         (error) => (error.retryable ? (answer = {}) : world.fail(error)),
       );

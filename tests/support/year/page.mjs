@@ -12,6 +12,9 @@ const PATIENCE_MS = 3 * MINUTE;
 /** A few such posts use up a quota. */
 const PADDING = { type: "text", text: "spam ".repeat(1_500) };
 
+/** Some posts have this part, which a row must show beside the text. */
+const DATA = { type: "data", value: { order: 7 } };
+
 /** Every post of the year begins with a text that no other has: the name of a series, and a growing number. */
 export const nameOf = ({ content }) => content[0].text;
 
@@ -93,7 +96,11 @@ export class Page {
     const world = this.#world;
     const { view, side } = this.open(address);
     const name = `${this.label} to ${world.labelOf(side.address)} ${world.time.tick()}`;
-    const content = [{ type: "text", text: name }, ...(isLong ? [PADDING] : [])];
+    const content = [
+      { type: "text", text: name },
+      ...(isLong ? [PADDING] : []),
+      ...(world.time.draw(4) === 0 ? [DATA] : []),
+    ];
     const facts = { side, isFirst: side.phase !== "stored" };
     const { value } = await this.#call(name, facts, () => view.send(content), facts.isFirst ? FIRST_POST_MS : 0);
     if (value !== undefined) world.posts.push({ name, side, hash: value.hash, at: world.time.now });
@@ -166,7 +173,7 @@ export class Page {
   async #call(name, facts, call, extraMs = 0) {
     const world = this.#world;
     const calledAt = world.time.now;
-    const result = await world.follow(this.process, `${this.label}: ${name}`, call(), () => calledAt + extraMs);
+    const result = await world.follow(this.process, `${this.label}: ${name}`, call(), extraMs);
     if (result.error) world.noteRefusal({ ...facts, name, engine: this.engine, error: result.error, calledAt });
     const visit = this.visits.get(facts.side?.address);
     if (visit !== undefined) visit.usedAt = world.time.now;

@@ -11,7 +11,7 @@ import { OPERATIONS } from "./engine.mjs";
 /** These wait for the disk. */
 const WRITES = new Set(["writeValue", "send", "sendOnce", "acknowledge", "choose", "forget"]);
 /** These touch neither the store nor the network, so their order does not matter. */
-const PURE = new Set(["arrivals", "registryKey", "isSigned", "signStatement", "holdSends", "drain"]);
+const PURE = new Set(["arrivals", "holdSends", "drain"]);
 
 export class Process {
   /** `running`, `closed` or `crashed`. */
@@ -47,11 +47,6 @@ export class Process {
     Object.assign(this.endpoint.userRegistry, {
       lookUp: (by, signal) => ask(() => world.registry.lookUp(by, identity.user), signal),
       retire: (agent, signal) => ask(() => world.retire(agent), signal),
-    });
-    this.endpoint.signatures.timestamp = () => ask(() => world.registry.timestamp());
-    Object.assign(this.endpoint.appRoutes, {
-      resolve: (_, path) => new URL(path, "https://shop.example"),
-      get: (url, signal) => this.#answer(() => engine.roundTrip(() => world.serveHistory(engine, url)), 0, signal),
     });
   }
 

@@ -51,12 +51,6 @@ export class Registry {
     for (const entry of this.#entries.values()) if (entry.identity.user === user) entry.isErased = true;
   }
 
-  /** The line with which it dates a file. */
-  timestamp() {
-    const time = new Date(this.#time.now).toISOString().replace(/\.\d+/, "");
-    return JSON.stringify({ rotations: "", signature: "AA", time });
-  }
-
   /** Answers like `UserRegistry.lookUp`. `reader` is the user who asks. */
   lookUp(by, reader) {
     const { isErased, registeredAt, retiredAt } = this.#entries.get(by) ?? {};
@@ -79,9 +73,5 @@ export class Registry {
         ...(entry.retiredAt && { retiredAt: entry.retiredAt }),
       }));
     return { userId: devices.length > 0 ? user.slice("user:".length) : undefined, devices };
-  }
-
-  stateOf(agent) {
-    return this.lookUp(agent).devices.find((device) => device.agent === agent).state;
   }
 }

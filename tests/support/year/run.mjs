@@ -15,11 +15,11 @@ export const QUICK_YEARS = 5;
 const WITH_WATCHDOG = `exec 3<&0; (read -r _ <&3; kill -KILL 0) >/dev/null 2>&1 & exec "$@"`;
 
 /**
- * Lives the years of these seeds. Returns how many requests had each outcome, and how many years met each limit. The first year that
+ * Lives the years of these seeds. Returns how many replies the shop has posted, and how many years met each limit. The first year that
  * fails makes it throw, with the program's report as the message. In the `background`, it runs at the lowest priority.
  * @param {number} first @param {number} last
  * @param {{ mistake?: string, background?: boolean, signal?: AbortSignal }} options
- * @returns {Promise<{ outcomes: Record<string, number>, limits: Record<string, number> }>}
+ * @returns {Promise<{ replies: number, limits: Record<string, number> }>}
  */
 export async function liveYears(first, last, { mistake, background, signal }) {
   const args = [MAIN, String(first), String(last), ...(mistake ? ["--mistake", mistake] : [])];

@@ -26,7 +26,7 @@ export class Scheduler {
     this.draw = seededRandom(seed);
   }
 
-  /** Returns a growing number, which tells which of two things in one millisecond came first. */
+  /** Returns a growing number. */
   tick() {
     return (this.#ticks += 1);
   }

@@ -10,9 +10,6 @@ import { isOverdue, SOON } from "./checkers.mjs";
 import { nameOf } from "./page.mjs";
 import { MINUTE } from "./scheduler.mjs";
 
-/** The list looks for its last row among this many certified posts. */
-const LAST_POSTS = 4;
-
 export const TALK_CHECKERS = {
   "a view shows what the export has": (world) =>
     function* () {
@@ -178,8 +175,6 @@ function* differences(side, rows, { from, to }) {
   if (first + certified.length < to) yield `ends with line ${first + certified.length} of ${to}`;
 }
 
-const isSignal = ({ kind }) => kind === "signal";
-
 /** A page that has crashed in `markRead` may have marked a post or not, so this allows a range. */
 function mayBeUnread(world, side, count) {
   const marks = world.readMarksOf(side);
@@ -188,8 +183,8 @@ function mayBeUnread(world, side, count) {
   // Only `markRead` may take a message out of the inbox, and only up to the last row that it has got.
   const posts = [...history, ...side.open.keys()];
   const unshown = posts.slice(posts.findLastIndex(({ hash }) => marks.has(hash)) + 1);
-  const states = [...new Set([...delivered, ...unshown.filter(({ kind }) => kind === "message"), ...side.open.keys()])]
-    .filter((post) => post.author !== engine.address && !isSignal(post))
+  const states = [...new Set([...delivered, ...unshown, ...side.open.keys()])]
+    .filter((post) => post.author !== engine.address)
     .map(({ hash }) => marks.get(hash));
   const countOf = (...wanted) => states.filter((state) => wanted.includes(state)).length;
   return count >= countOf(undefined) && count <= countOf(undefined, "reading");
@@ -197,16 +192,16 @@ function mayBeUnread(world, side, count) {
 
 function* problemsOfLine(world, side, line) {
   const { contacts } = side.engine;
-  const posts = [...side.history.slice(-LAST_POSTS), ...side.open.keys()];
+  const posts = [...side.history.slice(-1), ...side.open.keys()];
   // An uncertified post that was written before the last certified one is not the newest.
-  const certified = side.history.slice(-LAST_POSTS).findLast((post) => !isSignal(post));
+  const certified = side.history.at(-1);
   const isNewest = (post) => post === certified || certified?.at === undefined || post.at >= certified.at;
-  const last = posts.findLast((post) => !isSignal(post) && isNewest(post));
+  const last = posts.findLast(isNewest);
   const isInvitation = contacts.isInvitation(side) && side.verdict !== "blocked";
   if (side.isDirect && contacts.blocks(side)) {
     if (line !== undefined) yield "is there, although it is blocked";
   } else if (line === undefined) {
-    if (last !== undefined || (isInvitation && posts.length === 0)) yield "is missing";
+    if (last !== undefined || isInvitation) yield "is missing";
   } else {
     if (line.last?.hash !== last?.hash) yield `ends with "${line.last?.text.slice(0, 80)}"`;
     if (!mayBeUnread(world, side, line.unread)) yield `counts ${line.unread} unread posts`;

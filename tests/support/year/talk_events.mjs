@@ -2,7 +2,7 @@
 // What people do in their conversations. The entries have the form of those in `events.mjs`.
 
 import * as fc from "fast-check";
-import { openDevices, pick, user, which } from "./events.mjs";
+import { deviceOf, openDevices, pick, user, which } from "./events.mjs";
 import { HOUR, MINUTE, SECOND } from "./scheduler.mjs";
 import { USERS } from "./world.mjs";
 
@@ -14,15 +14,6 @@ const parties = fc.constantFrom([ANN], [BEN], [CEM], [ANN, BEN], [BEN, CEM], [SH
 /** The largest count is more than a conversation takes while a member is away. */
 const count = fc.constantFrom(1, 1, 1, 2, 4, 4, 18);
 const line = { user, which, line: which };
-
-/** Returns an open device of a user. If she has none, she returns to her last one, or takes a new one. */
-function deviceOf(world, user, which) {
-  const open = openDevices(world).filter((device) => device.user === user);
-  const usable = world.devicesOf(user).findLast(({ isCleared, isRetired }) => !isCleared && !isRetired);
-  const device = pick(open, which) ?? usable ?? world.addDevice(user);
-  device.open();
-  return device;
-}
 
 /** Returns an open device, or the one to which its user returns. */
 const someDevice = (world, { user, which }) => pick(openDevices(world), which) ?? deviceOf(world, user, which);

@@ -1,7 +1,6 @@
 // @ts-nocheck
 // Everything in one simulated year: the shop, its users' devices, the deployment, and the record that the checkers read.
 
-import { readContent } from "../../../web-client/ts/rules/content/read.ts";
 import { QUIET_MS, SOON } from "./checkers.mjs";
 import { Device } from "./device.mjs";
 import { seedCrypto } from "./identity.mjs";
@@ -14,14 +13,13 @@ import { Scheduler } from "./scheduler.mjs";
 import { Shop } from "./shop.mjs";
 import { isFair } from "./talk_checkers.mjs";
 
-/** The last one floods, and is never asked together with others. */
+/** The last one floods. */
 export const USERS = ["user:ann", "user:ben", "user:cem", "user:mal"];
 
 let current;
 process.on("unhandledRejection", (error) => current.fail(error));
 
 export class World {
-  users = USERS;
   limits = SMALL_LIMITS;
   /** The names of the limits that something has reached. */
   limitsMet = new Set();
@@ -32,8 +30,6 @@ export class World {
   devices = [];
   /** The calls of the public API that have not settled. */
   calls = new Set();
-  /** The decisions that devices have published, with their `device`, their time `at` and their `tick`. */
-  decisions = [];
   /** The warnings and errors that no checker has seen yet. */
   reports = [];
   /** Each `Page` that may still be open. */
@@ -84,18 +80,17 @@ export class World {
 
   /**
    * Follows a call of the public API, and resolves with `{ value }` or `{ error }`.
-   * `dueFrom` returns the time from which nothing keeps the call from settling.
+   * The call may take `extraMs` longer than others.
    */
-  async follow(process, name, promise, dueFrom) {
-    const { now } = this.time;
-    const call = { process, name, dueFrom: () => Math.max(now, dueFrom?.() ?? 0) };
+  async follow(process, name, promise, extraMs = 0) {
+    const call = { process, name, dueFrom: this.time.now + extraMs };
     this.calls.add(call);
     const result = await promise.then(
       (value) => ({ value }),
       (error) => ({ error }),
     );
     this.calls.delete(call);
-    this.trace?.(`${name} settles: ${result.error ?? result.value?.outcome ?? "ok"}`);
+    this.trace?.(`${name} settles: ${result.error ?? "ok"}`);
     if (result.error && result.error.code === undefined) this.fail(result.error);
     return result;
   }
@@ -119,23 +114,13 @@ export class World {
     this.limitsMet.add(name);
   }
 
-  /** While the shop does not read a user, that is a fault. Its exponential backoff may then wait as long again. */
-  noteVerdict(side) {
-    const { engine, address, verdict, phase } = side;
-    const { now } = this.time;
+  noteVerdict({ engine, address, verdict, phase }) {
     this.trace?.(`${engine.identity.label} and ${this.labelOf(address)}: ${phase}, ${verdict}`);
-    if (engine !== this.shop.engine) return;
-    const fault = this.#faults.find((one) => one.side === side && one.until === Infinity);
-    if (fault !== undefined) fault.until = now + (now - fault.since) + SOON;
-    if (verdict === "read" || phase === "forgotten" || !side.isDirect) return;
-    this.#faults.push({ kind: "unread", user: this.deviceAt(address).user, side, since: now, until: Infinity });
   }
 
   /** When the faults of these kinds have lost their effect on the shop and on these users. It may be in the future. */
   recoveredAt(kinds, users = USERS) {
-    const faults = this.#faults
-      .filter(({ kind, user }) => kinds.includes(kind) && (!user || users.includes(user)))
-      .filter(({ side }) => side === undefined || side.engine === this.shop.engine);
+    const faults = this.#faults.filter(({ kind, user }) => kinds.includes(kind) && (!user || users.includes(user)));
     return Math.max(0, ...faults.map(({ until }) => until));
   }
 
@@ -169,51 +154,16 @@ export class World {
     for (const device of this.devicesOf(user)) isSuspended ? device.noteBarred() : device.engine.reconnect();
   }
 
-  /** Answers a device's call of the history route. */
-  serveHistory({ address }, { searchParams }) {
-    const device = this.deviceAt(address);
-    const { status, body } = this.shop.historyPage(device.user, searchParams.get("after") ?? undefined);
-    device.history = { at: this.time.now, keys: this.shop.model.keysOf(device.user) };
-    // A blob's stream would wait for a turn of Node's loop.
-    return { status, body: ReadableStream.from([Buffer.from(JSON.stringify(body))]) };
-  }
-
-  notePublished(post, { address: to, topic }) {
-    const { approval, signal } = readContent(post.content);
-    const { payload } = approval?.statement ?? {};
-    const [author, reader] = [post.author, to].map((address) => this.labelOf(address));
-    const key = payload && (payload.key ?? this.shop.requestWithId(payload.request)?.key);
-    this.trace?.(
-      `${author} posts to ${reader}: ${payload ? `${payload.kind} ${key}` : (signal?.kind ?? nameOf(post))}`,
-    );
-    const published = { at: this.time.now, tick: this.time.tick() };
-    if (payload?.kind === "request") this.#noteAsked(key, this.deviceAt(to));
-    if (payload?.kind === "decision")
-      this.decisions.push({ ...published, key, verdict: payload.verdict, device: this.deviceAt(post.author) });
-    if (payload === undefined && signal === undefined)
-      this.messages.set(topic, [...(this.messages.get(topic) ?? []), nameOf(post)]);
-  }
-
-  #noteAsked(key, device) {
-    device.askedKeys.add(key);
-    const asked = this.devicesOf(device.user).filter(({ askedKeys }) => askedKeys.has(key));
-    if (asked.length >= this.limits.devicesPerRequest) this.noteLimit("devicesPerRequest");
+  notePublished(post, { address, topic }) {
+    this.trace?.(`${this.labelOf(post.author)} posts to ${this.labelOf(address)}: ${nameOf(post)}`);
+    this.messages.set(topic, [...(this.messages.get(topic) ?? []), nameOf(post)]);
   }
 
   noteLog(process, { label }, level, message, fields) {
     if (process.phase === "crashed") return;
     const line = () => `${label} ${level}: ${message} ${JSON.stringify(fields)}`;
     this.trace?.(line());
-    // A device that is not active may lose all its replies.
-    if (message === "message left out" && this.registry.stateOf(fields.conversation) === "active")
-      this.noteLimit("messagesPerDevice");
     if (level === "warn" || level === "error")
-      this.reports.push({
-        slot: this.shop.processes.indexOf(process),
-        message,
-        fields,
-        line: line(),
-        at: this.time.now,
-      });
+      this.reports.push({ process, message, fields, line: line(), at: this.time.now });
   }
 }
