@@ -21,7 +21,7 @@ interface OpenAgent {
 }
 
 export async function eraseUser(storage: ObjectStorage, agent: OpenAgent, erasure: Erasure): Promise<Erased> {
-  const forgotten = await forgetConversations(agent.parts, erasure);
+  const forgotten = await forgetConversations(agent, erasure);
   if (!forgotten.isDone) return forgotten;
   agent.budget.forget(erasure.user);
   // A former agent's store never opens again, so it can only go as a whole. A mistyped id, which has no devices, must not cost it.
@@ -33,7 +33,7 @@ export async function eraseUser(storage: ObjectStorage, agent: OpenAgent, erasur
 
 /** The last call also deletes her list of devices. */
 async function forgetConversations(
-  { endpoint, directory }: ClientParts,
+  { parts: { endpoint, directory }, budget }: OpenAgent,
   { user, devices: listed }: Erasure,
 ): Promise<Erased> {
   const stored = (await directory.stored(user))?.map(({ agent }) => agent) ?? [];
@@ -48,6 +48,8 @@ async function forgetConversations(
     if (conversations === AT_ONCE) return { isDone: false, conversations };
     await endpoint.forget(device);
     await forgetCounted(endpoint, device);
+    // A reply is charged to the device itself if the Registry has not named its user.
+    budget.forget(device);
     await directory.forgetDevice(device);
     if (owner !== undefined) conversations += 1;
   }
