@@ -542,8 +542,8 @@ test("a reply that was written after the last row gives a green export, whose li
   const { verdict, messages } = await checkExport(await asker.export(), { key: await ann.registryKey() });
   assert.equal(verdict, "verified");
   assert.deepEqual(
-    messages.map(({ parts }) => parts),
-    rows.map(({ parts }) => parts),
+    messages.map(({ parts }) => parts.map(({ text }) => text)),
+    rows.map(({ text }) => [text]),
   );
 });
 

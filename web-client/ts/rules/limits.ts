@@ -1,5 +1,5 @@
 /**
- * A simulation must reach limits such as a page's size in a few steps. So they are no constants, but a field of the endpoint that it can
+ * A simulation must reach the end of a page in a few steps. So its size is no constant, but a field of the endpoint that it can
  * replace.
  */
 

@@ -1,4 +1,4 @@
-// The parts of React that this folder and the chat import. This file is not in the package: an app has React's own types.
+// The parts of React that this folder, the chat and the demo import. This file is not in the package: an app has React's own types.
 
 declare module "react" {
   export type ReactNode = unknown;

@@ -9,7 +9,7 @@ import { safeFileName } from "./file_name.js";
 import { hasHidden } from "./hidden.js";
 
 /** A kind of misleading text. */
-export type Disguise = "hidden-text" | "file-name" | "look-alike" | "swapped-numbers";
+type Disguise = "hidden-text" | "file-name" | "look-alike" | "swapped-numbers";
 
 /** Each text continues a sentence that ends in "has". */
 export const DISGUISE_TEXTS: Readonly<Record<Disguise, string>> = {

@@ -65,8 +65,8 @@ test("a row has every field that the report shows of its post", () => {
   const report = reportMessages({ verified: true, complete: [], members: [], posts: entries });
   const shown = rows(entries);
   assert.deepEqual(
-    shown.map(({ parts }) => parts),
-    report.map(({ parts }) => parts),
+    shown.map(({ text }) => text),
+    report.map(({ parts }) => parts.map(({ text }) => text).join("\n")),
   );
   assert.deepEqual(
     shown.map(({ at, replyTo }) => [at, replyTo]),

@@ -29,7 +29,7 @@ export interface RowFacts {
   readonly arrivals: ReadonlyMap<string, number>;
 }
 
-type Words = Pick<Row, "at" | "replyTo" | "text" | "parts" | "files">;
+type Words = Pick<Row, "at" | "replyTo" | "text" | "files">;
 
 /** Every snapshot has the same content objects, so each is parsed once. */
 const parsed = new WeakMap<Content, Words>();
@@ -42,7 +42,7 @@ export function wordsOf(content: Content): Words {
   const { context, files } = reading;
   const parts = shownParts(reading).filter(({ kind }) => kind !== "file");
   const text = joinedText(parts);
-  const words = { at: context?.at, replyTo: context?.replyTo, text, parts, files };
+  const words = { at: context?.at, replyTo: context?.replyTo, text, files };
   parsed.set(content, words);
   return words;
 }

@@ -1,6 +1,5 @@
 /** A page renders a conversation from plain data. These are the public types of that snapshot. */
 import type { FilePart } from "../../../rules/content/read.js";
-import type { ShownPart } from "../../../rules/content/text.js";
 import type { LoadState } from "../../live/rules/load_state.js";
 import type { PostEvent } from "../../../rules/events.js";
 import type {
@@ -48,8 +47,6 @@ export interface Row {
   readonly replyTo: string | undefined;
   /** Everything but the files, ready to show. Data is JSON, and hidden characters are marked. */
   readonly text: string;
-  /** The parts of `text`, for a page that shows data apart from text. */
-  readonly parts: readonly ShownPart[];
   /** Pass one to `Endpoint.download`. */
   readonly files: readonly FilePart[];
   /** The content as it was signed. Until the post is certified, a dishonest author can still change it. */
