@@ -72,6 +72,14 @@ function start(t, { failures = [], streams = true } = {}) {
   return Object.assign(world, { feed, eventsOf, takeAll, received });
 }
 
+test("a topic is read to its head only when its envelopes were taken", async (t) => {
+  const { feed, eventsOf, received } = start(t);
+  await until("an envelope", () => eventsOf("readable").length > 0);
+  assert.equal(feed.isReadToHead(1n), false);
+  await received(1);
+  assert.equal(feed.isReadToHead(1n), true);
+});
+
 // CONV-H15
 test("a dropped connection, a 503 and a 429 are retried without reporting the endpoint offline", async (t) => {
   const world = start(t, { failures: [dropped, httpStatus(503), httpStatus(429)] });
