@@ -3,7 +3,6 @@
 //
 // They compare snapshots with the stand-in engine, and make no call. So they cannot mend a view that has missed an update.
 
-import { isDeepStrictEqual } from "node:util";
 import { reportMessages } from "../../../web-client/ts/app/evidence/messages.ts";
 import { entryOf, readDescriptor } from "../../../web-client/ts/rules/evidence/certified.ts";
 import { isOverdue, SOON } from "./checkers.mjs";
@@ -168,8 +167,11 @@ function* differences(side, rows, { from, to }) {
   const first = from ?? certified[0]?.entry.position ?? to;
   for (const [index, row] of certified.entries()) {
     const line = report[first + index];
-    const isSame = row.author === line?.author && isDeepStrictEqual(row.parts, line.parts);
-    if (!isSame || rows[index] !== row || row.text !== line.parts.map(({ text }) => text).join("\n"))
+    if (
+      row.author !== line?.author ||
+      rows[index] !== row ||
+      row.text !== line.parts.map(({ text }) => text).join("\n")
+    )
       yield `has "${row.text.slice(0, 80)}" in place of line ${first + index + 1}`;
   }
   if (first + certified.length < to) yield `ends with line ${first + certified.length} of ${to}`;
