@@ -57,7 +57,7 @@ export class Starter {
   /** Runs `conclave` against this app, and returns its result. */
   async command(...words) {
     const child = this.#machine.start([...words, "--json", "--url", this.url]);
-    assert.equal(await child.ended, 0, [...child.lines, child.stderr].join("\n"));
+    assert.equal(await child.ended, 0, [...child.lines, child.stderr, this.#server.stderr].join("\n"));
     return JSON.parse(child.lines.join("\n"));
   }
 }
