@@ -349,7 +349,7 @@ test("each script has one block, and each example has its test", () => {
   for (const page in SCRIPTS) for (const words in SCRIPTS[page]) sampleWith(page, words);
   for (const [folder, file] of Object.entries(EXAMPLES)) {
     // The starter's test gets its files from `conclave init`.
-    assert.ok(read(`tests/${file}.test.mjs`).includes(folder.startsWith("examples/") ? folder : "CHAT.init"), file);
+    assert.ok(read(`tests/${file}.test.mjs`).includes(folder.startsWith("examples/") ? folder : "--template"), file);
   }
 });
 
