@@ -100,32 +100,9 @@ function encrypt(key, nonce, associated, content) {
 /** The members that hold the next layer of a message, outermost first. */
 const LAYERS = ["payload", "body", "ciphertext"];
 
-/** @param {Buffer} layer @param {string[]} layers @returns {Buffer} */
-function pack(layer, [member, ...inner]) {
-  if (member === undefined) return layer;
-  const object = JSON.parse(layer.toString());
-  const emptied = Buffer.from(JSON.stringify({ ...object, [member]: "" }));
-  return join(
-    [emptied.length >> 8, emptied.length & 255],
-    emptied,
-    pack(Buffer.from(object[member], "base64url"), inner),
-  );
-}
-
 const MESSAGES = 0x06;
 const NO_HINT = 0x00;
 const PACKED = 0x80;
-
-/**
- * The content of an envelope with one packed message, of a kind that has no hint (decision 0055).
- * @param {string} message
- */
-function packed(message) {
-  const form = join([PACKED], pack(Buffer.from(message), LAYERS));
-  const length = Buffer.alloc(4);
-  length.writeUInt32BE(form.length);
-  return join([MESSAGES, NO_HINT], length, form);
-}
 
 /**
  * The first message in an envelope's content. It must be packed, as the proposal of a first post is.
