@@ -119,7 +119,8 @@ export async function holdReply(world, { user, which }) {
   writeToShop(world, device);
   await world.pass(3 * SECOND);
   device.close();
-  shopWrites(world, { to: device.address, which, count: world.limits.unfinishedPosts });
+  // A view hides the posts of an unaccepted device, and the checkers of views expect every post.
+  if (world.shop.accepts(device)) shopWrites(world, { to: device.address, which, count: world.limits.unfinishedPosts });
   await world.pass(SOON);
   return device;
 }

@@ -59,7 +59,7 @@ export const MISTAKES = {
     right: "this.#lineage.deletionDueAt, ",
     wrong: "",
     foundBy: "a former store stays for 30 days, or until an erasure",
-    seed: 3,
+    seed: 5,
   },
   "an-erased-user-keeps-her-budget": {
     file: "web-client/ts/app/cloudflare/reply_budget.ts",

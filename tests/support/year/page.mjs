@@ -157,10 +157,12 @@ export class Page {
 
   /** Resolves with whether the device is retired. */
   async signOut() {
-    const { time, signOuts } = this.#world;
+    const { time, registry, signOuts } = this.#world;
     const calledAt = time.now;
+    // No post can leave a device that somebody else has retired.
+    const canSend = !registry.isRetired(this.engine.address);
     const { error } = await this.#call("signing out", {}, () => app.retireDevice(this.#endpoint));
-    if (error === undefined) signOuts.push({ engine: this.engine, calledAt, at: time.now });
+    if (error === undefined && canSend) signOuts.push({ engine: this.engine, calledAt, at: time.now });
     return error === undefined;
   }
 
