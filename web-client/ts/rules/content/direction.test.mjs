@@ -30,6 +30,14 @@ test("honest right-to-left text is neither marked nor warned of", () => {
   assert.equal(warningsOf("", [{ name: "پیش\u200cفاکتور.pdf" }]), "");
 });
 
+test("a Hebrew, Arabic or Persian price is no attack, also in a sentence of another language", () => {
+  for (const locale of ["he", "ar", "ar-EG", "ar-MA", "fa", "ur", "ckb"])
+    for (const currency of ["ILS", "USD", "EGP", "SAR", "CNY", "IRR"])
+      for (const price of [1234.5, -40].map(new Intl.NumberFormat(locale, { style: "currency", currency }).format))
+        for (const text of [price, `Refund ${price} to Dana?`, `להחזיר ${price} במקום ${price}?`])
+          assert.deepEqual([markHidden(text), warningsOf(text)], [text, ""], `${locale} ${currency}`);
+});
+
 test("marks that reorder a text are warned of, and none of them is left in it", () => {
   for (const text of ATTACKS) {
     assert.match(warningsOf(text), /hidden-text/, markHidden(text));

@@ -45,6 +45,10 @@ test("ordinary writing is left alone", () => {
     "4\u202f800\u00a0€",
     "日本語　です",
     "Việt",
+    "مُحَمَّد",
+    "हिन्दी",
+    "ที่นี่",
+    "Việt".normalize("NFD"),
   ])
     assert.equal(markHidden(ordinary), ordinary);
 });
