@@ -65,15 +65,18 @@ test("an object that is put back in time finds its own later post, and stops unt
   await talk(ann, "relic", "first");
   await objects.restart((state) => fs.cpSync(state, copy.path, { recursive: true }));
   await talk(ann, "relic", "second");
+  objects.lost.add("/relic/webhook");
   await objects.restart((state) => {
     fs.rmSync(state, { recursive: true });
     fs.cpSync(copy.path, state, { recursive: true });
   });
 
-  await ann.send("agent:relic", "third", { until: "stored" });
+  // No webhook warns the older copy before the app makes it write. It may still store that post.
   const stopped = /copy of this store has signed/;
+  await relic("say", ann.address, "too early").catch((error) => assert.match(error.message, stopped));
   await eventually("the report", async () => (await relic("log")).errors.some((error) => stopped.test(error)));
   await assert.rejects(relic("say", ann.address, "still here"), stopped);
+  objects.lost.delete("/relic/webhook");
   await relic("deploy", { name: "relic-2", formerly: ["relic"] });
   await talk(ann, "relic-2", "third");
   assert.deepEqual(await texts(ann, "relic"), ["first", "re: first", "second", "re: second"]);

@@ -211,6 +211,11 @@ test("an export in an older format gets one error that says so", async () => {
   }
 });
 
+test("an export in a newer format is not called a forgery", async () => {
+  const { verdict, headline } = await check(lines.with(0, lines[0].replace('"version":3', '"version":4')), { key });
+  assert.deepEqual([verdict, headline], ["failed", "This file is too new for this checker"]);
+});
+
 /** The report on the sample, if its first post had another content. */
 async function reportOnFirstPost(change) {
   const report = await check(sample, { key });
