@@ -112,5 +112,5 @@ test("a list reads no row that lacks its prefix", async () => {
   let read;
   const transact = (...[isWrite, tables, lookups, decide]) =>
     database.transact(isWrite, tables, lookups, (rows) => ((read = rows.flat().length), decide(rows)));
-  assert.deepEqual([(await listValues({ transact }, "a/", "", 64)).length, read], [2, 2]);
+  assert.deepEqual([(await listValues({ transact }, "a/", "")).length, read], [2, 2]);
 });

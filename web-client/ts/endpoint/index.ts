@@ -11,11 +11,10 @@ export type { ExportedHistory, ExportOptions } from "./history/ending.js";
 export { HISTORY_PAGE_MAX } from "./history/history.js";
 export type { Values } from "./values.js";
 export type { StoreOptions } from "./opening/store.js";
-export type { KeyedPost } from "./posts/sending.js";
 export type { PushOptions, WebhookTarget } from "./push.js";
-export { sleep, sleepOrThrow, startTimer, withDeadline } from "./time/timer.js";
-
+export { sleep, sleepOrThrow, startTimer } from "./time/timer.js";
 export { Clock } from "./time/clock.js";
+
 /** @internal */
 export { createLog } from "./log.js";
 /** @internal */

@@ -37,11 +37,11 @@ export interface Values {
   /** Returns the values whose keys begin with `prefix`, in the order of the keys. */
   list<T = unknown>(prefix: string): Promise<[key: string, value: T][]>;
   /**
-   * Like `list`, from the first key after `after`. It reads ever longer pages, so a caller that stops early has read few rows.
+   * Like `list`, but it keeps only one page in memory.
    *
    * @internal
    */
-  scan<T>(prefix: string, after: string): AsyncGenerator<[key: string, value: T], undefined>;
+  scan<T>(prefix: string): AsyncGenerator<[key: string, value: T], void>;
   /**
    * Like `update`. The same commit deletes the index entries of the old value, and writes those of the new one. `entriesOf` returns
    * their keys and values. Nothing else may write those keys, and their changes are not reported.
@@ -91,13 +91,6 @@ export function valuesOf(client: EndpointClient, isExempt = false): Values {
   // A compare-and-swap: it writes only if the stored JSON is `expected`. The empty text stands for no value, and `ANY` matches all.
   const write = async (key: string, json: string, expected: string, others: RawValue[] = []) =>
     client.call("writeValue", [keyOf(key), json, expected, JSON.stringify(others), isExempt]);
-  async function* scanFrom<T>(prefix: string, after: string, limit: number): AsyncGenerator<[string, T], undefined> {
-    for (; ; limit = Math.min(4 * limit, PAGE_ROWS_MAX)) {
-      const page = await client.call("listValues", [prefix === "" ? "" : keyOf(prefix), after, limit]);
-      for (const [key, json] of page) yield [(after = key), parse(json)];
-      if (page.length < limit) return;
-    }
-  }
   const values: Values = {
     get: async (key) => parse(await read(key)),
     put: async (key, value) => void (await write(key, jsonOf(value), ANY)),
@@ -122,11 +115,17 @@ export function valuesOf(client: EndpointClient, isExempt = false): Values {
       throw new ConclaveError("persistence-failed", "other writers keep changing this value", { retryable: true });
     },
 
-    scan: (prefix, after) => scanFrom(prefix, after, 2),
+    async *scan<T>(prefix: string) {
+      for (let after = ""; ; ) {
+        const page = await client.call("listValues", [prefix === "" ? "" : keyOf(prefix), after]);
+        for (const [key, json] of page) yield [(after = key), parse<T>(json)];
+        if (page.length < PAGE_ROWS_MAX) return;
+      }
+    },
 
     async list<T>(prefix: string) {
       const all: [string, T][] = [];
-      for await (const entry of scanFrom<T>(prefix, "", PAGE_ROWS_MAX)) all.push(entry);
+      for await (const entry of values.scan<T>(prefix)) all.push(entry);
       return all;
     },
   };

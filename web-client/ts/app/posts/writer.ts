@@ -21,8 +21,8 @@ export class PostWriter {
   }
 
   /**
-   * Stores a post under `key`. The first writer wins: two tabs that make the
-   * same post write different times into it, which `Endpoint.sendOnce` would refuse as a conflict.
+   * Stores a post under `key`. The first writer wins: two tabs that make the same post write different times into it,
+   * which `Endpoint.sendOnce` would refuse as a conflict.
    */
   async writeOnce(to: Address, key: string, content: Content, signal: AbortSignal): Promise<void> {
     try {

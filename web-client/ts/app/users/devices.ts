@@ -77,7 +77,7 @@ export async function listDevices(
   return (await abortable(partsOf(endpoint).directory.devices(user, maxAgeMs), options.signal)).devices;
 }
 
-/** Returns the devices that a post for a user goes to: the active and accepted ones, without this one. Their cards are verified. */
+/** Returns the devices at which a user can be reached: the active and accepted ones, without this one. Their cards are verified. */
 export async function recipientsOf(
   endpoint: Endpoint,
   user: UserAddress,

@@ -92,10 +92,7 @@ export class Directory {
    */
   async devices(user: UserAddress, maxAgeMs: number, wanted?: AgentAddress): Promise<FoundDevices> {
     const stored = await this.#values.get<DeviceList>(listKey(user));
-    const found = (list: DeviceList, isFresh: boolean) => ({
-      devices: devicesOf(list, user, this.asks),
-      isFresh,
-    });
+    const found = (list: DeviceList, isFresh: boolean) => ({ devices: devicesOf(list, user, this.asks), isFresh });
     // Retiring is final, so no answer can change it.
     if (stored?.devices.some(({ agent, state }) => agent === wanted && state === "retired")) return found(stored, true);
     // A fresh answer must not be older than this call, so it cannot be shared.
@@ -193,7 +190,7 @@ export class Directory {
   async storedDevicesOf(user: UserAddress): Promise<AgentAddress[]> {
     const prefix = userKey("");
     const devices = [] as AgentAddress[];
-    for await (const [key, owner] of this.#values.scan<UserAddress>(prefix, ""))
+    for await (const [key, owner] of this.#values.scan<UserAddress>(prefix))
       if (owner === user) devices.push(key.slice(prefix.length) as AgentAddress);
     return devices;
   }

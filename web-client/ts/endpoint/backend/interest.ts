@@ -15,8 +15,6 @@ export interface Registration {
   target: bigint | undefined;
   /** Like `target`, but for the current stream only: it is learned anew after each lost connection. */
   head: bigint | undefined;
-  /** The highest sequence id that a query has found while the current stream was open, or 0. */
-  newest: bigint;
   /** `wanted`: not sent to the open stream yet. A number: the id of the pending update. `live`: registered. */
   state: "wanted" | "live" | bigint;
 }
@@ -62,7 +60,6 @@ export class Interest {
       taken: after,
       target: undefined,
       head: undefined,
-      newest: 0n,
       state: "wanted",
     };
     this.#topics.set(topic, registration);
@@ -92,19 +89,15 @@ export class Interest {
     return this.#behind.size === 0;
   }
 
-  /** Whether the open stream has delivered all that a topic had when it was registered, and all that a query has found since. */
+  /** Whether the open stream has delivered all that a topic had when it was registered. */
   isAtHead(topic: Topic): boolean {
     const registration = this.#topics.get(topic);
-    if (registration?.head === undefined) return false;
-    return registration.position >= registration.head && registration.position >= registration.newest;
+    return registration?.head !== undefined && registration.position >= registration.head;
   }
 
   /** Records that no stream is open, so that the topics may have grown unseen. */
   forgetHeads(): void {
-    for (const registration of this.#topics.values()) {
-      registration.head = undefined;
-      registration.newest = 0n;
-    }
+    for (const registration of this.#topics.values()) registration.head = undefined;
   }
 
   /** Records that the reader has consumed an envelope. */

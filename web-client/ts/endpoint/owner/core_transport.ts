@@ -56,7 +56,6 @@ export class CoreTransport {
   readonly #limitWaits: LimitWaits;
   #routerInstance: string | undefined;
   readonly #backlogBytes: number | undefined;
-  #feed: Feed | undefined;
   /** Called when the backend, the protocol's *Router*, names another instance id than before. It does so after a restore from a backup. */
   onNewInstance: () => void = () => undefined;
 
@@ -64,11 +63,6 @@ export class CoreTransport {
     this.#backlogBytes = backlogBytes;
     this.#limitWaits = new LimitWaits(onLimit);
     this.connection = connection.forAgent(this.#proofs);
-  }
-
-  /** The subscription to the endpoint's topics; `undefined` until the module has opened it. */
-  get feed(): Feed | undefined {
-    return this.#feed;
   }
 
   /** `undefined` until the feed has been online. */
@@ -121,8 +115,7 @@ export class CoreTransport {
       }
       listener(event);
     };
-    this.#feed = new Feed(this.connection, noting, this.#early, this.#backlogBytes);
-    return this.#feed;
+    return new Feed(this.connection, noting, this.#early, this.#backlogBytes);
   }
 
   reconnect_now(): void {

@@ -18,7 +18,7 @@ export type EarlyCall =
   | readonly ["history", [address: string, queryJson: string]]
   | readonly ["arrivals", [address: string, hashes: string[]]]
   | readonly ["readValue", [key: string]]
-  | readonly ["listValues", [prefix: string, after: string, limit: number]];
+  | readonly ["listValues", [prefix: string, after: string]];
 
 /** Says that a store can be read, although its check has not ended. */
 export interface EarlyOffer {

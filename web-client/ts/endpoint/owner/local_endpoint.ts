@@ -147,7 +147,7 @@ export const OPERATIONS = {
     events.changed({ kind: "acknowledgment", id });
   }),
   readValue: operation([String], ({ handle }, key) => readValue(handle.database(), key)),
-  listValues: operation([String, String, Number], ({ handle }, ...page) => listValues(handle.database(), ...page)),
+  listValues: operation([String, String], ({ handle }, ...page) => listValues(handle.database(), ...page)),
   writeValue: operation(
     [String, String, String, String, flag],
     async ({ handle, events, host }, key, json, expected, othersJson, isExempt) => {

@@ -56,17 +56,9 @@ function endOf(prefix: string): Key | undefined {
   return last < 0x7f ? [SCOPE, prefix.slice(0, -1) + String.fromCharCode(last + 1)] : undefined;
 }
 
-/** Reads the values with a prefix: those after a key, or with the empty key the first. Fewer than `limit` are the last. */
-export async function listValues(
-  database: Database,
-  prefix: string,
-  after: string,
-  limit: number,
-): Promise<RawValue[]> {
-  const count = limit < PAGE_ROWS_MAX ? Math.max(Math.floor(limit), 1) : PAGE_ROWS_MAX;
-  // IndexedDB refuses a range that ends before it begins.
-  const end = after === "" || after.startsWith(prefix) ? endOf(prefix) : undefined;
-  const following = rowsAfter(TABLE, [SCOPE, after || prefix], count, end);
+/** Reads a page of the values with a prefix. `after` is the last key of the previous page, or empty. A short page is the last. */
+export async function listValues(database: Database, prefix: string, after: string): Promise<RawValue[]> {
+  const following = rowsAfter(TABLE, [SCOPE, after || prefix], PAGE_ROWS_MAX, endOf(prefix));
   let rows: Row[] = [];
   await database.transact(false, [TABLE], after ? [following] : [at(prefix), following], (found) => {
     rows = found.flat().filter(([[scope, key]]) => scope === SCOPE && String(key).startsWith(prefix));

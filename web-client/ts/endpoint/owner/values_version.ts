@@ -91,7 +91,7 @@ export async function migrateValues(
     version += 1;
     do {
       signal.throwIfAborted();
-      const page = await listValues(database, migration.prefix, after ?? "", PAGE_ROWS_MAX);
+      const page = await listValues(database, migration.prefix, after ?? "");
       const writes = page.flatMap((value) => rewrite(migration, value));
       after = page.length < PAGE_ROWS_MAX ? undefined : page.at(-1)?.[0];
       await commit(writes, { version, after });
