@@ -73,7 +73,7 @@ export const MISTAKES = {
     right: "directory.stopStoring(user, devices);",
     wrong: "",
     foundBy: "an erased user stays erased",
-    seed: 1,
+    seed: 30,
   },
   "a-groups-reply-goes-to-the-author": {
     file: "web-client/ts/app/serve/reply.ts",
