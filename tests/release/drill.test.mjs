@@ -185,7 +185,7 @@ test("a post and its file outlast the server, their author's browser and 400 day
   await app.isReady(first);
   for (const page of [ann, ben])
     for (const text of ["Before the backup", "After the backup", "During the outage"]) await showsCertified(page, text);
-  await ann.context().close();
+  await ann.close();
 
   // Deploy the successor. It answers every browser, whenever that first came.
   await follow("suspend");
@@ -214,14 +214,11 @@ test("a post and its file outlast the server, their author's browser and 400 day
   ]);
   await download.saveAs(machine.file(QUOTE.name));
   assert.deepEqual(fs.readFileSync(machine.file(QUOTE.name)), QUOTE.buffer);
-
-  // The old export keeps its date. A new one is valid under the same key, but the lost browser cannot confirm its end.
-  const verify = async (code, file) =>
-    JSON.parse(await machine.run(code, "verify", file, QUOTE.name, "--key", key, "--json")).result;
-  const then = await verify(0, "then.jsonl");
-  assertPast(then.existedBefore);
   await exportTo(later, machine.file("now.jsonl"));
-  assert.deepEqual((await verify(5, "now.jsonl")).posts, then.posts);
+  await app.isReady(await app.open(ann.context()));
+  await choose(later, ANN);
+  await post(later, "A year later");
+  await exportTo(later, machine.file("restored.jsonl"));
 
   // A new device works too.
   const page = await app.signIn(await app.newDevice());
@@ -234,4 +231,20 @@ test("a post and its file outlast the server, their author's browser and 400 day
   assert.match(await follow("erase"), /Devices erased: 0\nConversations erased: 0\n/);
   await stop();
   assert.deepEqual(rowsWith(machine, USER), []);
+
+  // Ben's exports prove Dana's post and file under the first key, and the old one keeps its date. Only their ends are in doubt:
+  // the browsers confirmed the old one by their real clocks, and the lost browser cannot confirm the new one.
+  async function verifyOffer(file) {
+    const { findings, result } = JSON.parse(await machine.run(5, "verify", file, QUOTE.name, "--key", key, "--json"));
+    const doubts = findings.filter(({ support }) => support !== "full").map(({ topic }) => topic);
+    assert.deepEqual(doubts, ["completeness"], JSON.stringify(findings));
+    assert.equal(result.posts[0].content[0].text, OFFER);
+    return result;
+  }
+  assertPast((await verifyOffer("then.jsonl")).existedBefore);
+  await verifyOffer("now.jsonl");
+
+  // The conversation that went through the restore has no warning.
+  const report = await machine.run(0, "verify", "restored.jsonl", "--key", key);
+  assert.match(report, /^These 4 messages, in this order, are signed/);
 });
