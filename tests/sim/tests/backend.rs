@@ -88,12 +88,6 @@ fn run_with_reshards(seeds: RangeInclusive<u64>) {
     }
 }
 
-// API-201, API-202, API-203, API-220, API-222, API-254, API-289
-#[test]
-fn everything_holds_while_the_deployment_gets_more_shards() {
-    run_with_reshards(1..=4);
-}
-
 #[test]
 fn a_seed_replays_exactly() {
     for seed in [3, 11] {
@@ -187,5 +181,11 @@ mod thorough {
         finds_targets_read_before_registration: Bug::TargetBeforeRegistration, Streams;
         finds_a_restarted_shard_that_is_not_registered_with: Bug::ReintroduceIgnored, Streams;
         finds_rows_for_push_that_are_deleted_without_a_hand_over: Bug::HandOverAssumed, Push;
+    }
+
+    // API-201, API-202, API-203, API-220, API-222, API-254, API-289
+    #[test]
+    fn everything_holds_while_the_deployment_gets_more_shards() {
+        run_with_reshards(1..=4);
     }
 }

@@ -100,11 +100,6 @@ fn strangers_find_no_topic_and_stop_nobody() {
 }
 
 #[test]
-fn a_bridge_between_two_topics_cuts_nobody_off() {
-    run_scenario(Scenario::Bridge, 4, 1);
-}
-
-#[test]
 fn forgeries_ahead_of_the_true_messages_cost_no_message_more() {
     run_scenario(Scenario::Forger, 3, 0);
 }
@@ -316,5 +311,10 @@ mod thorough {
         finds_a_topic_that_is_read_from_its_head: Bug::TopicReadFromHead, 2, 0, "none", 1;
         finds_signatures_that_outlive_their_beginning: Bug::RestartKeepsSignatures, 2, 0, "restart,delay", 1;
         finds_a_false_hint_that_hides_the_true_message: Bug::FalseHintHidesMessage, 2, 0, "none", 1;
+    }
+
+    #[test]
+    fn a_bridge_between_two_topics_cuts_nobody_off() {
+        run_scenario(Scenario::Bridge, 4, 1);
     }
 }

@@ -264,13 +264,6 @@ fn require_return_to_the_staged_genesis(members: usize, holder: usize) {
 }
 
 #[test]
-fn members_that_began_again_come_back_to_a_genesis_that_one_of_them_staged() {
-    for (members, holder) in [(2, 0), (2, 1), (3, 1), (4, 0), (4, 2)] {
-        require_return_to_the_staged_genesis(members, holder);
-    }
-}
-
-#[test]
 fn a_holder_that_restarts_over_two_more_instances_of_the_router_still_shows_its_genesis() {
     let (mut world, everyone, genesis) = held_by_one(4, 1);
     world.run_out();
@@ -355,8 +348,17 @@ fn a_genesis_that_all_signed_is_refused_by_whoever_staged_another() {
 }
 
 mod thorough {
+    use super::*;
+
     #[test]
     fn seven_members_that_began_again_come_back_to_a_genesis_that_one_of_them_staged() {
-        super::require_return_to_the_staged_genesis(7, 3);
+        require_return_to_the_staged_genesis(7, 3);
+    }
+
+    #[test]
+    fn members_that_began_again_come_back_to_a_genesis_that_one_of_them_staged() {
+        for (members, holder) in [(2, 0), (2, 1), (3, 1), (4, 0), (4, 2)] {
+            require_return_to_the_staged_genesis(members, holder);
+        }
     }
 }

@@ -76,47 +76,6 @@ fn hostile(world: &World, everyone: &Membership, randomness: &mut SeededRandomne
 }
 
 #[test]
-fn a_member_that_says_everything_it_can_without_a_quorum_fills_nothing_and_stops_nobody() {
-    let (mut world, everyone) = founded(4);
-    let pair = world.membership(&[0, 1]);
-    world.crash(3);
-    let mut randomness = SeededRandomness::new(5);
-    let check = |world: &World| {
-        for member in 0..3 {
-            let memory = world.members[member].engine.as_ref().unwrap().memory_use();
-            assert!(memory.actions <= RETAINED_ACTIONS_MAX + 1);
-            assert!(memory.buffered <= 3 * 4);
-            assert!(memory.envelopes <= ANSWERS_PENDING_PER_MEMBER_MAX + 2);
-            assert_eq!(world.members[member].fatal, None);
-        }
-        // Allow one lock, its signatures and its copy for each certified record and for one open proposal.
-        let records = world.chain(0, &everyone).len() + world.chain(0, &pair).len();
-        assert!(rows_of_the_protocol(world, 0) <= 16 * (records + 1));
-    };
-    for round in 0..150 {
-        let plaintext = hostile(&world, &everyone, &mut randomness);
-        inject_plaintext(&mut world, &everyone, 3, &plaintext);
-        if round % 10 == 9 {
-            world.settle();
-            check(&world);
-        }
-    }
-    // Another conversation of the same agents is served meanwhile.
-    let elsewhere = world.send(0, &pair, "elsewhere");
-    world.settle();
-    assert!(world.members[0].sent[&elsewhere].is_ok());
-    // Flood again during recovery.
-    world.lose_unread(0, &everyone);
-    for _ in 0..100 {
-        let plaintext = hostile(&world, &everyone, &mut randomness);
-        inject_plaintext(&mut world, &everyone, 3, &plaintext);
-    }
-    world.settle();
-    check(&world);
-    world.check(&pair);
-}
-
-#[test]
 fn a_question_that_is_repeated_without_end_is_answered_only_so_often_and_one_further_on_always() {
     let (mut world, everyone) = founded(2);
     world.send(0, &everyone, "second");
@@ -142,4 +101,49 @@ fn a_question_that_is_repeated_without_end_is_answered_only_so_often_and_one_fur
         world.settle();
     }
     assert_eq!(answered(&world), 5 + REPEATED_ANSWERS_MAX as usize);
+}
+
+mod thorough {
+    use super::*;
+
+    #[test]
+    fn a_member_that_says_everything_it_can_without_a_quorum_fills_nothing_and_stops_nobody() {
+        let (mut world, everyone) = founded(4);
+        let pair = world.membership(&[0, 1]);
+        world.crash(3);
+        let mut randomness = SeededRandomness::new(5);
+        let check = |world: &World| {
+            for member in 0..3 {
+                let memory = world.members[member].engine.as_ref().unwrap().memory_use();
+                assert!(memory.actions <= RETAINED_ACTIONS_MAX + 1);
+                assert!(memory.buffered <= 3 * 4);
+                assert!(memory.envelopes <= ANSWERS_PENDING_PER_MEMBER_MAX + 2);
+                assert_eq!(world.members[member].fatal, None);
+            }
+            // Allow one lock, its signatures and its copy for each certified record and for one open proposal.
+            let records = world.chain(0, &everyone).len() + world.chain(0, &pair).len();
+            assert!(rows_of_the_protocol(world, 0) <= 16 * (records + 1));
+        };
+        for round in 0..150 {
+            let plaintext = hostile(&world, &everyone, &mut randomness);
+            inject_plaintext(&mut world, &everyone, 3, &plaintext);
+            if round % 10 == 9 {
+                world.settle();
+                check(&world);
+            }
+        }
+        // Another conversation of the same agents is served meanwhile.
+        let elsewhere = world.send(0, &pair, "elsewhere");
+        world.settle();
+        assert!(world.members[0].sent[&elsewhere].is_ok());
+        // Flood again during recovery.
+        world.lose_unread(0, &everyone);
+        for _ in 0..100 {
+            let plaintext = hostile(&world, &everyone, &mut randomness);
+            inject_plaintext(&mut world, &everyone, 3, &plaintext);
+        }
+        world.settle();
+        check(&world);
+        world.check(&pair);
+    }
 }

@@ -191,51 +191,55 @@ fn an_unloaded_conversation_is_forgotten_and_its_user_stays_known_until_her_last
     assert_eq!(traces(&world), [Table::Tombstones]);
 }
 
-#[test]
-fn a_long_history_goes_in_pages_and_the_store_opens_and_resumes_after_a_crash_at_each() {
-    for is_lazy in [false, true] {
-        let (mut world, _) = reopened(|_, _| {});
-        world.members[0].is_lazy = is_lazy;
-        world.restart(0);
-        let mut left = vec![];
-        forget(&mut world, 1);
-        while world.engine(0).is_deleting() {
-            let rows = world.members[0].store.snapshot();
-            left.push(rows.keys(Table::CertifiedRecords).count() as u64);
-            assert_eq!(verify(&world, &rows), Ok(()));
-            world.members[0].delivered.clear();
-            for crash in [CrashPoint::BeforeCommit, CrashPoint::AfterCommit] {
-                assert_eq!(world.engine(0).first_due_ms(), Ok(Some(0)));
-                world.crash_at.insert(0, crash);
-                assert!(world.members[0].timers.contains_key(&TimerId::Deletion));
-                world.handle(0, Input::Timer(TimerId::Deletion));
-                world.restart(0);
-            }
-            assert_eq!(world.members[0].delivered, []);
-        }
-        assert_eq!(left, [2 * PAGE_RECORDS, PAGE_RECORDS]);
-        if is_lazy {
-            assert_eq!(traces(&world), [Table::Tombstones]);
-        }
-        let rows = world.members[0].store.snapshot();
-        let tombstone: TombstoneRow = rows.rows().unwrap().remove(0);
-        assert_eq!((tombstone.posts, tombstone.deliveries), (RECORDS - 2, 2));
-        assert_eq!(verify(&world, &rows), Ok(()));
-    }
-}
+mod thorough {
+    use super::*;
 
-#[test]
-fn a_damaged_conversation_can_be_forgotten() {
-    let (mut world, pair) = reopened(|rows, key| {
-        rows.insert(Table::Memberships, key.clone(), b"damaged".to_vec());
-        rows.insert(Table::CertifiedRecords, key.clone().with(RECORDS - 1), Vec::new());
-    });
-    let request = world.send(0, &pair, "hello");
-    assert!(matches!(
-        world.members[0].sent[&request],
-        Err(SendError::Unloadable(_))
-    ));
-    forget(&mut world, 1);
-    world.pass(10);
-    assert_eq!(traces(&world), [Table::Tombstones]);
+    #[test]
+    fn a_long_history_goes_in_pages_and_the_store_opens_and_resumes_after_a_crash_at_each() {
+        for is_lazy in [false, true] {
+            let (mut world, _) = reopened(|_, _| {});
+            world.members[0].is_lazy = is_lazy;
+            world.restart(0);
+            let mut left = vec![];
+            forget(&mut world, 1);
+            while world.engine(0).is_deleting() {
+                let rows = world.members[0].store.snapshot();
+                left.push(rows.keys(Table::CertifiedRecords).count() as u64);
+                assert_eq!(verify(&world, &rows), Ok(()));
+                world.members[0].delivered.clear();
+                for crash in [CrashPoint::BeforeCommit, CrashPoint::AfterCommit] {
+                    assert_eq!(world.engine(0).first_due_ms(), Ok(Some(0)));
+                    world.crash_at.insert(0, crash);
+                    assert!(world.members[0].timers.contains_key(&TimerId::Deletion));
+                    world.handle(0, Input::Timer(TimerId::Deletion));
+                    world.restart(0);
+                }
+                assert_eq!(world.members[0].delivered, []);
+            }
+            assert_eq!(left, [2 * PAGE_RECORDS, PAGE_RECORDS]);
+            if is_lazy {
+                assert_eq!(traces(&world), [Table::Tombstones]);
+            }
+            let rows = world.members[0].store.snapshot();
+            let tombstone: TombstoneRow = rows.rows().unwrap().remove(0);
+            assert_eq!((tombstone.posts, tombstone.deliveries), (RECORDS - 2, 2));
+            assert_eq!(verify(&world, &rows), Ok(()));
+        }
+    }
+
+    #[test]
+    fn a_damaged_conversation_can_be_forgotten() {
+        let (mut world, pair) = reopened(|rows, key| {
+            rows.insert(Table::Memberships, key.clone(), b"damaged".to_vec());
+            rows.insert(Table::CertifiedRecords, key.clone().with(RECORDS - 1), Vec::new());
+        });
+        let request = world.send(0, &pair, "hello");
+        assert!(matches!(
+            world.members[0].sent[&request],
+            Err(SendError::Unloadable(_))
+        ));
+        forget(&mut world, 1);
+        world.pass(10);
+        assert_eq!(traces(&world), [Table::Tombstones]);
+    }
 }

@@ -132,102 +132,107 @@ fn scrub(world: &mut World) -> (usize, Vec<Table>) {
     (steps, reported.collect())
 }
 
-#[test]
-fn a_load_reads_a_page_in_the_place_of_its_records_and_knows_their_posts_keys_and_bytes() {
-    let (world, _) = reopened(|_, _| ());
-    let whole = start_whole(&world).unwrap();
-    let (mut world, pair) = reopened(|rows, conversation| {
-        for ordinal in 0..PAGE_RECORDS {
-            rows.remove(Table::CertifiedRecords, &conversation.clone().with(ordinal));
-        }
-    });
-    assert!(loads(&mut world, &pair));
-    let bytes = |engine: &Engine| {
-        engine
-            .contacts()
-            .map(|view| (view.used_bytes, view.quota_bytes))
-            .next()
-    };
-    assert_eq!(bytes(world.engine(0)).unwrap(), bytes(&whole).unwrap());
-    let (again, other) = (
-        world.send_once(0, &pair, "9", "mine"),
-        world.send_once(0, &pair, "9", "changed"),
-    );
-    let chain = world.chain(1, &pair);
-    assert_eq!(
-        world.members[0].sent[&again].as_ref().unwrap().record_hash,
-        chain[9]
-    );
-    assert!(matches!(
-        world.members[0].sent[&other],
-        Err(SendError::KeyTaken { .. })
-    ));
-    assert!(world.post(0, &pair, "goes on"));
-}
+mod thorough {
+    use super::*;
 
-#[test]
-fn records_get_their_page_only_when_their_deliveries_are_acknowledged() {
-    let (mut world, pair) = reopened(|_, _| ());
-    assert_eq!(pages(&world), 1, "it was made without a load");
-    assert!(loads(&mut world, &pair));
-    assert_eq!(
-        (pages(&world), world.members[0].texts()),
-        (1, vec!["69".to_owned()])
-    );
-    let delivery = world.members[0].delivered[0].clone();
-    world.acknowledge(0, &delivery);
-    assert!(loads(&mut world, &pair));
-    assert_eq!((pages(&world), world.members[0].delivered.len()), (2, 1));
-    assert!(loads(&mut world, &pair) && start_whole(&world).is_ok());
-}
-
-#[test]
-fn a_scrub_takes_a_step_for_each_page_and_changes_nothing_in_a_sound_store() {
-    let (mut world, _) = reopened(|_, _| ());
-    let before = world.members[0].store.snapshot();
-    assert_eq!(scrub(&mut world), (4, Vec::new()));
-    assert_eq!(world.members[0].store.snapshot(), before);
-    assert!(world.members[0].transmits.is_empty());
-}
-
-#[test]
-fn a_damaged_old_record_is_found_by_a_scrub_and_then_by_every_load() {
-    let (mut world, pair) = reopened(damage_record);
-    assert!(loads(&mut world, &pair));
-    assert_eq!(scrub(&mut world).1, [Table::CertifiedRecords]);
-    assert!(!loads(&mut world, &pair) && !loads(&mut world, &pair));
-}
-
-#[test]
-fn a_damaged_page_is_found_by_a_whole_start_and_by_a_scrub_and_is_then_made_again() {
-    let (mut world, pair) = reopened(damage_page);
-    assert!(
-        matches!(start_whole(&world), Err(OpenError::Corrupt(found)) if found.table == Table::RecordPages)
-    );
-    assert_eq!(scrub(&mut world).1, [Table::RecordPages]);
-    assert!(loads(&mut world, &pair) && start_whole(&world).is_ok());
-    assert_eq!(pages(&world), 1);
-}
-
-#[test]
-fn an_own_post_that_a_damaged_page_hides_does_not_retire_the_key_and_one_of_a_copy_does() {
-    for is_hidden in [true, false] {
+    #[test]
+    fn a_load_reads_a_page_in_the_place_of_its_records_and_knows_their_posts_keys_and_bytes() {
+        let (world, _) = reopened(|_, _| ());
+        let whole = start_whole(&world).unwrap();
         let (mut world, pair) = reopened(|rows, conversation| {
-            if is_hidden {
-                damage_page(rows, conversation);
+            for ordinal in 0..PAGE_RECORDS {
+                rows.remove(Table::CertifiedRecords, &conversation.clone().with(ordinal));
             }
         });
         assert!(loads(&mut world, &pair));
-        world.crash(1);
-        let mut post = world.history(1, &pair)[9].record_core.post_intent().clone();
-        if !is_hidden {
-            post.post_id = PostId::from_bytes([8; 32]);
+        let bytes = |engine: &Engine| {
+            engine
+                .contacts()
+                .map(|view| (view.used_bytes, view.quota_bytes))
+                .next()
+        };
+        assert_eq!(bytes(world.engine(0)).unwrap(), bytes(&whole).unwrap());
+        let (again, other) = (
+            world.send_once(0, &pair, "9", "mine"),
+            world.send_once(0, &pair, "9", "changed"),
+        );
+        let chain = world.chain(1, &pair);
+        assert_eq!(
+            world.members[0].sent[&again].as_ref().unwrap().record_hash,
+            chain[9]
+        );
+        assert!(matches!(
+            world.members[0].sent[&other],
+            Err(SendError::KeyTaken { .. })
+        ));
+        assert!(world.post(0, &pair, "goes on"));
+    }
+
+    #[test]
+    fn records_get_their_page_only_when_their_deliveries_are_acknowledged() {
+        let (mut world, pair) = reopened(|_, _| ());
+        assert_eq!(pages(&world), 1, "it was made without a load");
+        assert!(loads(&mut world, &pair));
+        assert_eq!(
+            (pages(&world), world.members[0].texts()),
+            (1, vec!["69".to_owned()])
+        );
+        let delivery = world.members[0].delivered[0].clone();
+        world.acknowledge(0, &delivery);
+        assert!(loads(&mut world, &pair));
+        assert_eq!((pages(&world), world.members[0].delivered.len()), (2, 1));
+        assert!(loads(&mut world, &pair) && start_whole(&world).is_ok());
+    }
+
+    #[test]
+    fn a_scrub_takes_a_step_for_each_page_and_changes_nothing_in_a_sound_store() {
+        let (mut world, _) = reopened(|_, _| ());
+        let before = world.members[0].store.snapshot();
+        assert_eq!(scrub(&mut world), (4, Vec::new()));
+        assert_eq!(world.members[0].store.snapshot(), before);
+        assert!(world.members[0].transmits.is_empty());
+    }
+
+    #[test]
+    fn a_damaged_old_record_is_found_by_a_scrub_and_then_by_every_load() {
+        let (mut world, pair) = reopened(damage_record);
+        assert!(loads(&mut world, &pair));
+        assert_eq!(scrub(&mut world).1, [Table::CertifiedRecords]);
+        assert!(!loads(&mut world, &pair) && !loads(&mut world, &pair));
+    }
+
+    #[test]
+    fn a_damaged_page_is_found_by_a_whole_start_and_by_a_scrub_and_is_then_made_again() {
+        let (mut world, pair) = reopened(damage_page);
+        assert!(
+            matches!(start_whole(&world), Err(OpenError::Corrupt(found)) if found.table == Table::RecordPages)
+        );
+        assert_eq!(scrub(&mut world).1, [Table::RecordPages]);
+        assert!(loads(&mut world, &pair) && start_whole(&world).is_ok());
+        assert_eq!(pages(&world), 1);
+    }
+
+    #[test]
+    fn an_own_post_that_a_damaged_page_hides_does_not_retire_the_key_and_one_of_a_copy_does() {
+        for is_hidden in [true, false] {
+            let (mut world, pair) = reopened(|rows, conversation| {
+                if is_hidden {
+                    damage_page(rows, conversation);
+                }
+            });
+            assert!(loads(&mut world, &pair));
+            world.crash(1);
+            let mut post = world.history(1, &pair)[9].record_core.post_intent().clone();
+            if !is_hidden {
+                post.post_id = PostId::from_bytes([8; 32]);
+            }
+            inject_plaintext(&mut world, &pair, 0, &Plaintext::Notice(Box::new(post)).encode());
+            world.deliver_one(0);
+            let rows = world.members[0].store.snapshot();
+            let identity: IdentityBindingRow =
+                rows.row(&IdentityBindingRow::singleton_key()).unwrap().unwrap();
+            let is_unsure = matches!(world.members[0].fatal, Some(Fatal::Unloadable(_)));
+            assert_eq!((is_unsure, identity.key_used_elsewhere), (is_hidden, !is_hidden));
         }
-        inject_plaintext(&mut world, &pair, 0, &Plaintext::Notice(Box::new(post)).encode());
-        world.deliver_one(0);
-        let rows = world.members[0].store.snapshot();
-        let identity: IdentityBindingRow = rows.row(&IdentityBindingRow::singleton_key()).unwrap().unwrap();
-        let is_unsure = matches!(world.members[0].fatal, Some(Fatal::Unloadable(_)));
-        assert_eq!((is_unsure, identity.key_used_elsewhere), (is_hidden, !is_hidden));
     }
 }

@@ -76,27 +76,6 @@ fn the_newest_posts_show_before_any_envelope_is_read_and_nothing_is_stored_or_se
 }
 
 #[test]
-fn a_post_leaves_the_preview_when_it_is_stored_and_no_post_changes_its_place() {
-    for members in [2, 4] {
-        let (mut world, everyone) = left(members);
-        miss(&mut world, &everyone, MISSED);
-        come_back(&mut world);
-        while world.deliver_one(AWAY) {
-            let mut shown = certified_texts(&world, AWAY, &everyone).split_off(1);
-            let open = world.engine(AWAY).open_posts(everyone.conversation_id());
-            shown.extend(open.map(|post| text(post.intent)));
-            let read = shown.len();
-            shown.extend(previewed(&world));
-            assert_eq!(shown, [texts(0..read), texts(read.max(4)..MISSED)].concat());
-        }
-        assert!(previewed(&world).is_empty());
-        world.run_out();
-        assert_eq!(world.members[AWAY].texts().split_off(2), texts(0..MISSED));
-        world.check(&everyone);
-    }
-}
-
-#[test]
 fn a_crash_during_a_preview_loses_no_post() {
     let (mut world, everyone) = left(4);
     miss(&mut world, &everyone, 4);
@@ -261,5 +240,30 @@ fn neither_a_strangers_conversation_nor_a_lazy_engine_gets_a_preview() {
         assert!(matches!(&input, Input::Newest(envelopes) if !envelopes.is_empty()));
         world.handle(AWAY, input);
         assert!(previewed(&world).is_empty());
+    }
+}
+
+mod thorough {
+    use super::*;
+
+    #[test]
+    fn a_post_leaves_the_preview_when_it_is_stored_and_no_post_changes_its_place() {
+        for members in [2, 4] {
+            let (mut world, everyone) = left(members);
+            miss(&mut world, &everyone, MISSED);
+            come_back(&mut world);
+            while world.deliver_one(AWAY) {
+                let mut shown = certified_texts(&world, AWAY, &everyone).split_off(1);
+                let open = world.engine(AWAY).open_posts(everyone.conversation_id());
+                shown.extend(open.map(|post| text(post.intent)));
+                let read = shown.len();
+                shown.extend(previewed(&world));
+                assert_eq!(shown, [texts(0..read), texts(read.max(4)..MISSED)].concat());
+            }
+            assert!(previewed(&world).is_empty());
+            world.run_out();
+            assert_eq!(world.members[AWAY].texts().split_off(2), texts(0..MISSED));
+            world.check(&everyone);
+        }
     }
 }

@@ -179,45 +179,8 @@ fn locked(engine: &Engine, of: &Membership) -> Locked {
     ))
 }
 
-#[test]
-fn the_post_that_holds_the_lock_is_known_as_it_was_after_a_restart_at_any_step() {
-    let mut world = World::new(3);
-    let everyone = world.everyone();
-    let mut seen: Vec<Locked> = Vec::new();
-    for text in ["genesis", "a post"] {
-        world.send(0, &everyone, text);
-        for member in (0..3).cycle().take(200) {
-            world.transmit_one(member);
-            world.deliver_one(member);
-            let this = &world.members[member];
-            let engine = this.engine.as_ref().expect("an engine");
-            let mut randomness = SeededRandomness::new(0);
-            let context = Context {
-                now_ms: world.now_ms,
-                randomness: &mut randomness,
-            };
-            let opened = Engine::open(this.local(), &this.store.snapshot(), context);
-            let (again, _) = opened.unwrap_or_else(|error| panic!("{error}"));
-            assert_eq!(locked(&again, &everyone), locked(engine, &everyone));
-            seen.push(locked(engine, &everyone));
-        }
-        assert_eq!(
-            seen.last(),
-            Some(&None),
-            "nothing holds the lock of a settled conversation"
-        );
-    }
-    let has = |passes: &dyn Fn(bool, usize, usize) -> bool| {
-        let mut held = seen.iter().flatten();
-        held.any(|(_, is_stored, signed, stored)| passes(*is_stored, signed.len(), stored.len()))
-    };
-    assert!(has(&|is_stored, signed, _| !is_stored && signed > 1));
-    assert!(has(&|is_stored, _, stored| is_stored && stored > 0));
-}
-
-/// The remaining seeds.
 mod thorough {
-    use super::require_converged;
+    use super::*;
 
     #[test]
     fn pairs_converge_in_more_seeds() {
@@ -232,5 +195,41 @@ mod thorough {
     #[test]
     fn four_members_converge_in_more_seeds() {
         (201..203).for_each(|seed| require_converged(seed, 4));
+    }
+
+    #[test]
+    fn the_post_that_holds_the_lock_is_known_as_it_was_after_a_restart_at_any_step() {
+        let mut world = World::new(3);
+        let everyone = world.everyone();
+        let mut seen: Vec<Locked> = Vec::new();
+        for text in ["genesis", "a post"] {
+            world.send(0, &everyone, text);
+            for member in (0..3).cycle().take(200) {
+                world.transmit_one(member);
+                world.deliver_one(member);
+                let this = &world.members[member];
+                let engine = this.engine.as_ref().expect("an engine");
+                let mut randomness = SeededRandomness::new(0);
+                let context = Context {
+                    now_ms: world.now_ms,
+                    randomness: &mut randomness,
+                };
+                let opened = Engine::open(this.local(), &this.store.snapshot(), context);
+                let (again, _) = opened.unwrap_or_else(|error| panic!("{error}"));
+                assert_eq!(locked(&again, &everyone), locked(engine, &everyone));
+                seen.push(locked(engine, &everyone));
+            }
+            assert_eq!(
+                seen.last(),
+                Some(&None),
+                "nothing holds the lock of a settled conversation"
+            );
+        }
+        let has = |passes: &dyn Fn(bool, usize, usize) -> bool| {
+            let mut held = seen.iter().flatten();
+            held.any(|(_, is_stored, signed, stored)| passes(*is_stored, signed.len(), stored.len()))
+        };
+        assert!(has(&|is_stored, signed, _| !is_stored && signed > 1));
+        assert!(has(&|is_stored, _, stored| is_stored && stored > 0));
     }
 }

@@ -123,20 +123,6 @@ fn missed_posts_share_one_commit() {
 }
 
 #[test]
-fn a_crash_at_any_envelope_of_the_return_loses_and_repeats_no_post() {
-    for envelopes in [1, 2, 3, 10, 20] {
-        let (mut world, everyone) = left();
-        miss(&mut world, &everyone, 5);
-        world.restart(AWAY);
-        for _ in 0..envelopes {
-            read_one(&mut world);
-        }
-        come_back(&mut world, &everyone);
-        assert_caught_up(&mut world, &everyone);
-    }
-}
-
-#[test]
 fn a_post_of_the_returning_member_is_not_proposed_at_heads_that_have_a_successor() {
     let (mut world, everyone) = left();
     miss(&mut world, &everyone, 8);
@@ -317,4 +303,22 @@ fn a_recovering_member_does_not_look_ahead() {
     assert_eq!(world.chain(AWAY, &everyone).len(), 1);
     world.run_out();
     assert_caught_up(&mut world, &everyone);
+}
+
+mod thorough {
+    use super::*;
+
+    #[test]
+    fn a_crash_at_any_envelope_of_the_return_loses_and_repeats_no_post() {
+        for envelopes in [1, 2, 3, 10, 20] {
+            let (mut world, everyone) = left();
+            miss(&mut world, &everyone, 5);
+            world.restart(AWAY);
+            for _ in 0..envelopes {
+                read_one(&mut world);
+            }
+            come_back(&mut world, &everyone);
+            assert_caught_up(&mut world, &everyone);
+        }
+    }
 }

@@ -118,34 +118,6 @@ fn a_beginner_without_the_secret_keeps_trying_while_it_is_offline() {
 }
 
 #[test]
-fn a_crash_or_a_new_instance_during_a_beginning_loses_nothing() {
-    for rounds in [0, 1, 2, 3, 5, 8, 13, 21] {
-        for point in [
-            Some(CrashPoint::BeforeCommit),
-            Some(CrashPoint::AfterCommit),
-            None,
-        ] {
-            let (mut world, everyone) = group(4);
-            world.send(3, &everyone, "first");
-            for member in (0..4).cycle().take(4 * rounds) {
-                let _ = world.transmit_one(member) || world.deliver_one(member);
-            }
-            match point {
-                Some(point) => {
-                    world.crash_at.extend((0..4).map(|member| (member, point)));
-                    world.settle();
-                    world.crash_at.clear();
-                    (0..4).for_each(|member| world.restart(member));
-                }
-                None => world.restart_router(1),
-            }
-            world.run_out();
-            require_begun(&world, 1);
-        }
-    }
-}
-
-#[test]
 fn the_secret_is_named_at_most_once_a_second_and_still_after_a_crash() {
     let (mut world, everyone) = group(3);
     name(&mut world, 2, 0, None);
@@ -292,4 +264,36 @@ fn a_liar_that_bridges_two_topics_cannot_make_the_group_begin() {
     world.sign_topic(3, &everyone, &topics[0]);
     world.settle();
     assert_eq!(rows::<StagedRecordRow>(&world, 0).len(), 1);
+}
+
+mod thorough {
+    use super::*;
+
+    #[test]
+    fn a_crash_or_a_new_instance_during_a_beginning_loses_nothing() {
+        for rounds in [0, 1, 2, 3, 5, 8, 13, 21] {
+            for point in [
+                Some(CrashPoint::BeforeCommit),
+                Some(CrashPoint::AfterCommit),
+                None,
+            ] {
+                let (mut world, everyone) = group(4);
+                world.send(3, &everyone, "first");
+                for member in (0..4).cycle().take(4 * rounds) {
+                    let _ = world.transmit_one(member) || world.deliver_one(member);
+                }
+                match point {
+                    Some(point) => {
+                        world.crash_at.extend((0..4).map(|member| (member, point)));
+                        world.settle();
+                        world.crash_at.clear();
+                        (0..4).for_each(|member| world.restart(member));
+                    }
+                    None => world.restart_router(1),
+                }
+                world.run_out();
+                require_begun(&world, 1);
+            }
+        }
+    }
 }

@@ -42,20 +42,6 @@ fn members_that_all_staged_certify_from_what_is_sent_again() {
     world.check(&everyone);
 }
 
-// CONV-K04
-#[test]
-fn a_successor_is_staged_by_others_only_with_enough_votes() {
-    for (members, holders) in [(3, 1), (4, 2), (7, 3)] {
-        let holding: Vec<usize> = (0..holders).collect();
-        let (mut world, everyone) = with_holders(members, &holding);
-        world.run_out();
-        let all: Vec<usize> = (0..members).collect();
-        assert!(recovered(&world, &all, &everyone), "among {members}");
-        assert_eq!(world.chain(members - 1, &everyone).len(), 2, "among {members}");
-        world.check(&everyone);
-    }
-}
-
 // CONV-K05, CONV-K09
 #[test]
 fn fewer_holders_do_not_convert_the_others_and_adopt_what_those_complete() {
@@ -240,4 +226,22 @@ fn what_was_buffered_goes_when_catch_up_moves_the_head_and_votes_for_the_next_su
     let next = action_certified(&world, &everyone, &next, &[1, 2, 3], anchor.into());
     show(&mut world, &everyone, 2, &next, &[1, 2]);
     assert!(staged(&world, &next));
+}
+
+mod thorough {
+    use super::*;
+
+    // CONV-K04
+    #[test]
+    fn a_successor_is_staged_by_others_only_with_enough_votes() {
+        for (members, holders) in [(3, 1), (4, 2), (7, 3)] {
+            let holding: Vec<usize> = (0..holders).collect();
+            let (mut world, everyone) = with_holders(members, &holding);
+            world.run_out();
+            let all: Vec<usize> = (0..members).collect();
+            assert!(recovered(&world, &all, &everyone), "among {members}");
+            assert_eq!(world.chain(members - 1, &everyone).len(), 2, "among {members}");
+            world.check(&everyone);
+        }
+    }
 }

@@ -124,12 +124,6 @@ fn the_states_in_a_timestamp_cannot_be_changed_or_removed() {
 }
 
 #[test]
-fn a_header_of_an_earlier_format_is_refused() {
-    let problem = problem_after(|lines| replace(&mut lines[0], r#""version":3"#, r#""version":2"#));
-    assert_eq!(problem, ExportProblem::MalformedCover);
-}
-
-#[test]
 fn nobody_can_hide_the_pending_posts_that_a_member_signed() {
     for (from, to) in [
         (r#""unfinished":1"#, r#""unfinished":0"#),

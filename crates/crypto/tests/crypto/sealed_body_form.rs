@@ -149,27 +149,31 @@ fn every_single_byte_corruption_of_a_body_to_one_is_refused() {
     }
 }
 
-/// A recipient cannot check another's entry, and X25519 ignores a coordinate's top bit (RFC 7748). Any other change
-/// must fail, and no change may alter the plaintext.
-#[test]
-fn a_corruption_of_a_body_to_two_is_refused_or_leaves_the_plaintext_alone() {
-    let text = std::str::from_utf8(SEALED_BODY_A_B).unwrap();
-    let second_entry = text.find(r#"},{"encrypted_key""#).unwrap();
-    let unchecked = second_entry..text.find(r#"],"tag""#).unwrap();
-    let own_coordinate = text.find(r#""x":""#).unwrap() + 5;
-    let top_bit = own_coordinate + 41..=own_coordinate + 42;
-    for position in 0..text.len() {
-        for flip in [0x01, 0x02, 0x20, 0x80] {
-            let mut damaged = SEALED_BODY_A_B.to_vec();
-            damaged[position] ^= flip;
-            match open(&card_a(), &key_a(), &to_a_and_b(&damaged)) {
-                Err(SealedBodyOpeningError) => {}
-                Ok(plaintext) => {
-                    assert_eq!(plaintext, PLAINTEXT);
-                    assert!(
-                        unchecked.contains(&position) || top_bit.contains(&position),
-                        "byte {position}"
-                    );
+mod thorough {
+    use super::*;
+
+    /// A recipient cannot check another's entry, and X25519 ignores a coordinate's top bit (RFC 7748). Any other change
+    /// must fail, and no change may alter the plaintext.
+    #[test]
+    fn a_corruption_of_a_body_to_two_is_refused_or_leaves_the_plaintext_alone() {
+        let text = std::str::from_utf8(SEALED_BODY_A_B).unwrap();
+        let second_entry = text.find(r#"},{"encrypted_key""#).unwrap();
+        let unchecked = second_entry..text.find(r#"],"tag""#).unwrap();
+        let own_coordinate = text.find(r#""x":""#).unwrap() + 5;
+        let top_bit = own_coordinate + 41..=own_coordinate + 42;
+        for position in 0..text.len() {
+            for flip in [0x01, 0x02, 0x20, 0x80] {
+                let mut damaged = SEALED_BODY_A_B.to_vec();
+                damaged[position] ^= flip;
+                match open(&card_a(), &key_a(), &to_a_and_b(&damaged)) {
+                    Err(SealedBodyOpeningError) => {}
+                    Ok(plaintext) => {
+                        assert_eq!(plaintext, PLAINTEXT);
+                        assert!(
+                            unchecked.contains(&position) || top_bit.contains(&position),
+                            "byte {position}"
+                        );
+                    }
                 }
             }
         }

@@ -348,37 +348,42 @@ fn the_operator_sees_why_bodies_do_not_move() {
     assert_eq!(report(&world)["archive"]["advice"], json!([]));
 }
 
-#[test]
-fn fifty_thousand_posts_a_day_move_in_time_and_fit_one_shard_for_ninety_days() {
-    const POSTS_A_DAY: u64 = 50_000;
-    const POSTS: u32 = 1_000;
-    /// The 14 envelopes of a post, 75 KiB in all.
-    const BYTES: [usize; 14] = [
-        6_000, 1_500, 1_500, 1_500, 1_500, 12_000, 12_000, 12_000, 12_000, 1_500, 1_500, 1_500, 1_500, 10_800,
-    ];
-    let world = world_with(true, |configuration| configuration.archive.after_seconds = 240);
-    world.say(&group(0), "first");
-    // Numbers take as many bytes as in a full shard.
-    for statement in [
-        "UPDATE sequencer SET mark = 60000000",
-        "INSERT INTO topic VALUES (10000, x'')",
-        "INSERT INTO segment (id, name, bytes) VALUES (300000, '', 0)",
-    ] {
-        world.run_sql(SHARD, statement);
+mod thorough {
+    use super::*;
+
+    #[test]
+    fn fifty_thousand_posts_a_day_move_in_time_and_fit_one_shard_for_ninety_days() {
+        const POSTS_A_DAY: u64 = 50_000;
+        const POSTS: u32 = 1_000;
+        /// The 14 envelopes of a post, 75 KiB in all.
+        const BYTES: [usize; 14] = [
+            6_000, 1_500, 1_500, 1_500, 1_500, 12_000, 12_000, 12_000, 12_000, 1_500, 1_500, 1_500, 1_500,
+            10_800,
+        ];
+        let world = world_with(true, |configuration| configuration.archive.after_seconds = 240);
+        world.say(&group(0), "first");
+        // Numbers take as many bytes as in a full shard.
+        for statement in [
+            "UPDATE sequencer SET mark = 60000000",
+            "INSERT INTO topic VALUES (10000, x'')",
+            "INSERT INTO segment (id, name, bytes) VALUES (300000, '', 0)",
+        ] {
+            world.run_sql(SHARD, statement);
+        }
+        let empty = shard_bytes(&world);
+        for post in 0..POSTS {
+            let envelopes = (post * 14..)
+                .zip(BYTES)
+                .map(|(number, bytes)| sized(post % 50, APPLICATION, number, bytes));
+            world.publish(envelopes.collect()).expect("published");
+            world.advance_ms(DAY_MS / POSTS_A_DAY);
+        }
+        assert_eq!(report(&world)["archive"]["lagSeconds"], 0);
+        assert_at_rest(&world, 1);
+        let post_bytes = (shard_bytes(&world) - empty) / u64::from(POSTS);
+        println!("{post_bytes} bytes stay of a post");
+        // Retention deletes up to two days late, and the bodies of the last 34 minutes are still in the shard.
+        let full_bytes = POSTS_A_DAY * (92 * post_bytes + 75 * 1_024 * 34 / 1_440);
+        assert!(full_bytes <= 10_000_000_000, "{full_bytes}");
     }
-    let empty = shard_bytes(&world);
-    for post in 0..POSTS {
-        let envelopes = (post * 14..)
-            .zip(BYTES)
-            .map(|(number, bytes)| sized(post % 50, APPLICATION, number, bytes));
-        world.publish(envelopes.collect()).expect("published");
-        world.advance_ms(DAY_MS / POSTS_A_DAY);
-    }
-    assert_eq!(report(&world)["archive"]["lagSeconds"], 0);
-    assert_at_rest(&world, 1);
-    let post_bytes = (shard_bytes(&world) - empty) / u64::from(POSTS);
-    println!("{post_bytes} bytes stay of a post");
-    // Retention deletes up to two days late, and the bodies of the last 34 minutes are still in the shard.
-    let full_bytes = POSTS_A_DAY * (92 * post_bytes + 75 * 1_024 * 34 / 1_440);
-    assert!(full_bytes <= 10_000_000_000, "{full_bytes}");
 }

@@ -90,76 +90,6 @@ fn restored_prefixes(world: &World, manifest: Value) -> [Option<usize>; 2] {
     prefixes
 }
 
-// API-220, API-203
-#[test]
-fn snapshots_that_are_taken_far_apart_still_show_one_moment() {
-    for seed in 0..24 {
-        let world = three_shards(seed);
-        let mut manifest = world.begin_backup();
-        manifest["backup"] = "by hand".into();
-        let writers = [0, 1].map(|writer| start_writer(&world, writer));
-        world.step(seed as usize * 9);
-        let mut objects = [
-            SHARD,
-            ObjectName::Shard(1),
-            ObjectName::Shard(2),
-            ObjectName::Sequencer,
-            ObjectName::Dispatcher,
-            ObjectName::Registry,
-        ];
-        objects.rotate_left(seed as usize % 6);
-        for object in objects {
-            start_step(&world, object, "operator/backup-pause");
-            world.settle();
-        }
-        let acknowledged = writers.each_ref().map(|writer| writer.get());
-        for object in objects {
-            start_step(&world, object, "operator/backup-resume");
-            world.settle();
-        }
-        assert_eq!(writers.map(|writer| writer.get()), [PUBLISHES.len(); 2]);
-        for (stored, acknowledged) in restored_prefixes(&world, manifest).into_iter().zip(acknowledged) {
-            assert!(
-                [Some(acknowledged), Some(acknowledged + 1)].contains(&stored),
-                "seed {seed}: {stored:?} of {acknowledged}"
-            );
-        }
-    }
-}
-
-// API-220
-#[test]
-fn a_crash_during_a_backup_fails_it_or_leaves_it_consistent() {
-    let (mut failed, mut completed) = (0, 0);
-    for seed in 0..36 {
-        let world = three_shards(seed);
-        let writers = [0, 1].map(|writer| start_writer(&world, writer));
-        world.step(150);
-        let before = writers.each_ref().map(|writer| writer.get());
-        let begun = world.start(world.command("backup-begin", Body::default()));
-        world.step(seed as usize * 14);
-        world.crash([SHARD, ObjectName::Shard(2), ObjectName::Sequencer][seed as usize % 3]);
-        world.advance_ms(60_000);
-        assert_eq!(
-            writers.map(|writer| writer.get()),
-            [PUBLISHES.len(); 2],
-            "seed {seed}"
-        );
-        let Ok(manifest) = begun.take().expect("an answer") else {
-            failed += 1;
-            continue;
-        };
-        completed += 1;
-        for (stored, before) in restored_prefixes(&world, manifest.fields).into_iter().zip(before) {
-            assert!(stored >= Some(before), "seed {seed}: {stored:?} of {before}");
-        }
-    }
-    assert!(
-        failed >= 3 && completed >= 3,
-        "{failed} failed, {completed} completed"
-    );
-}
-
 #[test]
 fn a_restart_during_the_pause_fails_the_backup() {
     let world = World::new(1);
@@ -257,4 +187,78 @@ fn a_later_backup_or_a_change_of_the_tables_aborts_a_backup() {
     let third = world.begin_backup();
     world.run_sql(SHARD, "ALTER TABLE topic ADD COLUMN note TEXT");
     assert_eq!(failure(third), Some(Code::Aborted));
+}
+
+mod thorough {
+    use super::*;
+
+    // API-220, API-203
+    #[test]
+    fn snapshots_that_are_taken_far_apart_still_show_one_moment() {
+        for seed in 0..24 {
+            let world = three_shards(seed);
+            let mut manifest = world.begin_backup();
+            manifest["backup"] = "by hand".into();
+            let writers = [0, 1].map(|writer| start_writer(&world, writer));
+            world.step(seed as usize * 9);
+            let mut objects = [
+                SHARD,
+                ObjectName::Shard(1),
+                ObjectName::Shard(2),
+                ObjectName::Sequencer,
+                ObjectName::Dispatcher,
+                ObjectName::Registry,
+            ];
+            objects.rotate_left(seed as usize % 6);
+            for object in objects {
+                start_step(&world, object, "operator/backup-pause");
+                world.settle();
+            }
+            let acknowledged = writers.each_ref().map(|writer| writer.get());
+            for object in objects {
+                start_step(&world, object, "operator/backup-resume");
+                world.settle();
+            }
+            assert_eq!(writers.map(|writer| writer.get()), [PUBLISHES.len(); 2]);
+            for (stored, acknowledged) in restored_prefixes(&world, manifest).into_iter().zip(acknowledged) {
+                assert!(
+                    [Some(acknowledged), Some(acknowledged + 1)].contains(&stored),
+                    "seed {seed}: {stored:?} of {acknowledged}"
+                );
+            }
+        }
+    }
+
+    // API-220
+    #[test]
+    fn a_crash_during_a_backup_fails_it_or_leaves_it_consistent() {
+        let (mut failed, mut completed) = (0, 0);
+        for seed in 0..36 {
+            let world = three_shards(seed);
+            let writers = [0, 1].map(|writer| start_writer(&world, writer));
+            world.step(150);
+            let before = writers.each_ref().map(|writer| writer.get());
+            let begun = world.start(world.command("backup-begin", Body::default()));
+            world.step(seed as usize * 14);
+            world.crash([SHARD, ObjectName::Shard(2), ObjectName::Sequencer][seed as usize % 3]);
+            world.advance_ms(60_000);
+            assert_eq!(
+                writers.map(|writer| writer.get()),
+                [PUBLISHES.len(); 2],
+                "seed {seed}"
+            );
+            let Ok(manifest) = begun.take().expect("an answer") else {
+                failed += 1;
+                continue;
+            };
+            completed += 1;
+            for (stored, before) in restored_prefixes(&world, manifest.fields).into_iter().zip(before) {
+                assert!(stored >= Some(before), "seed {seed}: {stored:?} of {before}");
+            }
+        }
+        assert!(
+            failed >= 3 && completed >= 3,
+            "{failed} failed, {completed} completed"
+        );
+    }
 }

@@ -93,20 +93,16 @@ mod thorough {
         "deletion_is_bounded_per_turn",
         "a_publish_has_a_limited_number_of_envelopes",
         "two_thousand_five_hundred_envelopes",
-        // It measures certified posts, whose topics have 16-byte ids.
-        "fifty_thousand_posts_a_day",
         // These only repeat, with many faults or many rows, what other tests do once. Neither depends on the edition.
         "_at_any_",
         "push_load::",
         "a_caller_at_its_limits_of_recipients",
         "a_catch_up_pauses",
-        "a_crash_during_a_backup",
         "a_pass_skips_unexpired_rows",
         "counting_adds_no_call",
         "every_call_may_be_lost",
         "every_step_of_a_backup",
         "nothing_is_ever_stored_at_or_below",
-        "snapshots_that_are_taken_far_apart",
         "whatever_happens_a_stream_shows",
     ];
 

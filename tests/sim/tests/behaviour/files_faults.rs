@@ -37,37 +37,6 @@ fn start_slow_upload(
 }
 
 #[test]
-fn a_crash_at_any_step_of_an_upload_leaves_the_whole_file_or_nothing() {
-    let file = File::new(1, MIB + 1);
-    for (has_bucket, victim) in [
-        (true, ObjectName::Files),
-        (false, ObjectName::Files),
-        (false, ObjectName::FileVolume(0)),
-    ] {
-        for steps in 0.. {
-            let world = world_with_files(has_bucket, |_| {});
-            let head = file.head(&world.ticket("a", &file).expect("a ticket"));
-            let result = world.start(send(world.client(), head, file.bytes.clone(), false, by("a")));
-            world.step(steps);
-            let early = result.take();
-            world.crash(victim);
-            world.advance_ms(3 * HOUR_MS);
-            let is_stored = early.clone().or_else(|| result.take()).expect("an end").is_ok();
-            assert_eq!(world.serves(&file), is_stored, "{victim} after {steps}");
-            assert_eq!(
-                world.piece_bytes(),
-                usize::from(is_stored) * file.bytes.len(),
-                "{victim} after {steps}"
-            );
-            if early.is_some() {
-                assert!(is_stored && steps > 10);
-                break;
-            }
-        }
-    }
-}
-
-#[test]
 fn a_lost_or_repeated_call_neither_fails_an_upload_nor_stores_a_byte_twice() {
     let file = File::new(1, MIB + 1);
     for method in ["put", "finish"] {
@@ -169,4 +138,39 @@ fn the_backup_and_not_the_settings_decides_whether_a_restore_replaces_the_files(
     without.restore(&backups.0).expect("restored");
     without.redeploy(Configuration::clone(&with.configuration()));
     assert!(with.serves(&file) && without.serves(&file));
+}
+
+mod thorough {
+    use super::*;
+
+    #[test]
+    fn a_crash_at_any_step_of_an_upload_leaves_the_whole_file_or_nothing() {
+        let file = File::new(1, MIB + 1);
+        for (has_bucket, victim) in [
+            (true, ObjectName::Files),
+            (false, ObjectName::Files),
+            (false, ObjectName::FileVolume(0)),
+        ] {
+            for steps in 0.. {
+                let world = world_with_files(has_bucket, |_| {});
+                let head = file.head(&world.ticket("a", &file).expect("a ticket"));
+                let result = world.start(send(world.client(), head, file.bytes.clone(), false, by("a")));
+                world.step(steps);
+                let early = result.take();
+                world.crash(victim);
+                world.advance_ms(3 * HOUR_MS);
+                let is_stored = early.clone().or_else(|| result.take()).expect("an end").is_ok();
+                assert_eq!(world.serves(&file), is_stored, "{victim} after {steps}");
+                assert_eq!(
+                    world.piece_bytes(),
+                    usize::from(is_stored) * file.bytes.len(),
+                    "{victim} after {steps}"
+                );
+                if early.is_some() {
+                    assert!(is_stored && steps > 10);
+                    break;
+                }
+            }
+        }
+    }
 }

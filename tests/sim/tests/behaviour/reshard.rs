@@ -220,64 +220,6 @@ fn a_publish_across_shards_that_was_decided_before_the_pause_arrives_whole() {
     assert!(every_log(&world).iter().all(|log| log.len() == 1));
 }
 
-#[test]
-fn a_reshard_that_breaks_off_at_any_call_loses_nothing_and_can_be_finished_or_given_up() {
-    for (from, to, gives_up) in [(1, 3, false), (1, 3, true), (2, 4, false), (2, 4, true)] {
-        for delivered in 0.. {
-            let world = World::new(from);
-            world.publish(to_every_group("before")).expect("published");
-            world.break_off_after(delivered);
-            if world.reshard_until(to, "done").is_ok() {
-                assert!(delivered > 15);
-                break;
-            }
-            world.without_faults();
-            world.redeploy((*world.configuration()).clone());
-            let mut count = 1 + usize::from(world.publish(to_every_group("meanwhile")).is_ok());
-            let has_switched = world.operate("status", &Value::Null).expect("a status")["shards"] == to;
-            if gives_up && has_switched {
-                assert_eq!(code(world.abort_reshard()), Code::FailedPrecondition);
-            } else if gives_up {
-                world.abort_reshard().expect("given up");
-                assert_eq!(world.status().shard_count, from);
-                world.publish(to_every_group("given up")).expect("published");
-                count += 1;
-            }
-            world.reshard(to);
-            world.publish(to_every_group("after")).expect("published");
-            for log in every_log(&world) {
-                assert_eq!(log.len(), count + 1, "{from} to {to}, after {delivered} calls");
-            }
-        }
-    }
-}
-
-#[test]
-fn a_reshard_whose_command_and_runtime_die_at_any_call_is_finished_or_given_up_by_the_deployment() {
-    for (from, to) in [(1, 3), (2, 4)] {
-        let mut finished = 0;
-        for delivered in 0.. {
-            let world = World::new(from);
-            world.publish(to_every_group("before")).expect("published");
-            world.break_off_after(delivered);
-            if world.reshard_until(to, "done").is_ok() {
-                break;
-            }
-            let shards = world.stored_shard_count();
-            world.kill_runtime();
-            // No call wakes an object meanwhile.
-            world.advance_ms(if shards == to {
-                FINISH_MS
-            } else {
-                GIVE_UP_AFTER_MS + 1
-            });
-            world.assert_settled(shards, 1, &format!("{from} to {to}, after {delivered} calls"));
-            finished += usize::from(shards == to);
-        }
-        assert!(finished >= 8, "{finished}");
-    }
-}
-
 /// A deployment of two shards in which shard 0 has switched to four, and shard 3 has not.
 fn half_switched() -> World {
     let world = World::new(2);
@@ -479,4 +421,66 @@ fn a_lender_keeps_its_segments_for_a_child_that_cannot_copy_them() {
         world.calls(ObjectName::Shard(1), "borrows") <= 4 * 10,
         "it asks every six hours"
     );
+}
+
+mod thorough {
+    use super::*;
+
+    #[test]
+    fn a_reshard_that_breaks_off_at_any_call_loses_nothing_and_can_be_finished_or_given_up() {
+        for (from, to, gives_up) in [(1, 3, false), (1, 3, true), (2, 4, false), (2, 4, true)] {
+            for delivered in 0.. {
+                let world = World::new(from);
+                world.publish(to_every_group("before")).expect("published");
+                world.break_off_after(delivered);
+                if world.reshard_until(to, "done").is_ok() {
+                    assert!(delivered > 15);
+                    break;
+                }
+                world.without_faults();
+                world.redeploy((*world.configuration()).clone());
+                let mut count = 1 + usize::from(world.publish(to_every_group("meanwhile")).is_ok());
+                let has_switched = world.operate("status", &Value::Null).expect("a status")["shards"] == to;
+                if gives_up && has_switched {
+                    assert_eq!(code(world.abort_reshard()), Code::FailedPrecondition);
+                } else if gives_up {
+                    world.abort_reshard().expect("given up");
+                    assert_eq!(world.status().shard_count, from);
+                    world.publish(to_every_group("given up")).expect("published");
+                    count += 1;
+                }
+                world.reshard(to);
+                world.publish(to_every_group("after")).expect("published");
+                for log in every_log(&world) {
+                    assert_eq!(log.len(), count + 1, "{from} to {to}, after {delivered} calls");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn a_reshard_whose_command_and_runtime_die_at_any_call_is_finished_or_given_up_by_the_deployment() {
+        for (from, to) in [(1, 3), (2, 4)] {
+            let mut finished = 0;
+            for delivered in 0.. {
+                let world = World::new(from);
+                world.publish(to_every_group("before")).expect("published");
+                world.break_off_after(delivered);
+                if world.reshard_until(to, "done").is_ok() {
+                    break;
+                }
+                let shards = world.stored_shard_count();
+                world.kill_runtime();
+                // No call wakes an object meanwhile.
+                world.advance_ms(if shards == to {
+                    FINISH_MS
+                } else {
+                    GIVE_UP_AFTER_MS + 1
+                });
+                world.assert_settled(shards, 1, &format!("{from} to {to}, after {delivered} calls"));
+                finished += usize::from(shards == to);
+            }
+            assert!(finished >= 8, "{finished}");
+        }
+    }
 }

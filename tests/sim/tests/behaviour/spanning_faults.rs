@@ -108,27 +108,6 @@ fn publish_with_fault_at(steps: usize, seed: u64, fault: impl Fn(&World), what: 
     ended
 }
 
-// API-220, API-222, API-224, API-203
-#[test]
-fn a_crash_of_any_object_at_any_step_leaves_all_or_nothing_and_ends() {
-    for (name, keep) in [
-        (ObjectName::Shard(0), false),
-        (ObjectName::Shard(1), false),
-        (ObjectName::Shard(2), true),
-        (ObjectName::Sequencer, false),
-    ] {
-        let crash = |world: &World| match keep {
-            true => world.crash_keeping_streams(name),
-            false => world.crash(name),
-        };
-        let mut steps = 0;
-        while !publish_with_fault_at(steps, 7, crash, &format!("a crash of {name:?}")) {
-            steps += 1;
-        }
-        assert!(steps > 20, "{steps} steps are no publish across shards");
-    }
-}
-
 // API-220, API-203
 #[test]
 fn a_crash_of_coordinator_and_participant_at_any_step_leaves_all_or_nothing() {
@@ -139,18 +118,6 @@ fn a_crash_of_coordinator_and_participant_at_any_step_leaves_all_or_nothing() {
     let mut steps = 0;
     while !publish_with_fault_at(steps, 11, crash, "two crashes") {
         steps += 1;
-    }
-}
-
-// API-220
-#[test]
-fn writes_lost_at_any_step_leave_all_or_nothing() {
-    for shard in 0..3 {
-        let lose = |world: &World| world.fail_next_sync(ObjectName::Shard(shard));
-        let mut steps = 0;
-        while !publish_with_fault_at(steps, 3, lose, &format!("lost writes of {shard}")) {
-            steps += 2;
-        }
     }
 }
 
@@ -402,4 +369,41 @@ fn damaged_prepared_rows_give_an_error_that_names_the_damage() {
     assert!(failure.message.contains("two prepared publishes"), "{failure}");
     world.run_sql(shard, "DELETE FROM prepared");
     world.say(&group, "after");
+}
+
+mod thorough {
+    use super::*;
+
+    // API-220, API-222, API-224, API-203
+    #[test]
+    fn a_crash_of_any_object_at_any_step_leaves_all_or_nothing_and_ends() {
+        for (name, keep) in [
+            (ObjectName::Shard(0), false),
+            (ObjectName::Shard(1), false),
+            (ObjectName::Shard(2), true),
+            (ObjectName::Sequencer, false),
+        ] {
+            let crash = |world: &World| match keep {
+                true => world.crash_keeping_streams(name),
+                false => world.crash(name),
+            };
+            let mut steps = 0;
+            while !publish_with_fault_at(steps, 7, crash, &format!("a crash of {name:?}")) {
+                steps += 1;
+            }
+            assert!(steps > 20, "{steps} steps are no publish across shards");
+        }
+    }
+
+    // API-220
+    #[test]
+    fn writes_lost_at_any_step_leave_all_or_nothing() {
+        for shard in 0..3 {
+            let lose = |world: &World| world.fail_next_sync(ObjectName::Shard(shard));
+            let mut steps = 0;
+            while !publish_with_fault_at(steps, 3, lose, &format!("lost writes of {shard}")) {
+                steps += 2;
+            }
+        }
+    }
 }

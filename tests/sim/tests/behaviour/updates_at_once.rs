@@ -201,46 +201,50 @@ fn a_log_that_cannot_be_read_decides_nothing() {
     world.publish(added).expect("stored");
 }
 
-// API-220, API-270, API-299
-#[test]
-fn a_crash_at_any_step_leaves_an_update_with_its_lookups_or_none_of_it() {
-    let mut steps = 0;
-    loop {
-        let world = World::new(4);
-        for n in 0..16 {
-            world.publish(vec![message(&group(n), "warm")]).expect("stored");
+mod thorough {
+    use super::*;
+
+    // API-220, API-270, API-299
+    #[test]
+    fn a_crash_at_any_step_leaves_an_update_with_its_lookups_or_none_of_it() {
+        let mut steps = 0;
+        loop {
+            let world = World::new(4);
+            for n in 0..16 {
+                world.publish(vec![message(&group(n), "warm")]).expect("stored");
+            }
+            let owner = Account::new(1);
+            let inbox = Inbox::of(&owner, 0);
+            let claimer = Account::new(2);
+            let claiming = world.open(&claimer, 0);
+            let updates = vec![
+                inbox.update(1, &[Step::Create(&owner, 0)]),
+                claiming.update(2, &[Step::Claim("alice", &claimer)]),
+            ];
+            let running = world.start(publish(&world.client(), updates.clone()));
+            world.step(steps);
+            let outcome = running.take();
+            (0..4).for_each(|shard| world.crash(ObjectName::Shard(shard)));
+            world.advance_ms(30_000);
+            let is_stored = !log_of(&world, &inbox).is_empty();
+            let expected = is_stored.then(|| inbox.id.clone());
+            assert_eq!(
+                world.look_up(&owner.identifier().to_string(), ETHEREUM),
+                expected,
+                "{steps}"
+            );
+            assert_eq!(
+                world.look_up("alice", HANDLE),
+                is_stored.then(|| claiming.id.clone()),
+                "{steps}"
+            );
+            world.publish(updates).expect("the same bytes again");
+            assert_eq!(world.look_up("alice", HANDLE), Some(claiming.id));
+            if let Some(outcome) = outcome {
+                assert!(is_stored && outcome.is_ok());
+                break;
+            }
+            steps += 1;
         }
-        let owner = Account::new(1);
-        let inbox = Inbox::of(&owner, 0);
-        let claimer = Account::new(2);
-        let claiming = world.open(&claimer, 0);
-        let updates = vec![
-            inbox.update(1, &[Step::Create(&owner, 0)]),
-            claiming.update(2, &[Step::Claim("alice", &claimer)]),
-        ];
-        let running = world.start(publish(&world.client(), updates.clone()));
-        world.step(steps);
-        let outcome = running.take();
-        (0..4).for_each(|shard| world.crash(ObjectName::Shard(shard)));
-        world.advance_ms(30_000);
-        let is_stored = !log_of(&world, &inbox).is_empty();
-        let expected = is_stored.then(|| inbox.id.clone());
-        assert_eq!(
-            world.look_up(&owner.identifier().to_string(), ETHEREUM),
-            expected,
-            "{steps}"
-        );
-        assert_eq!(
-            world.look_up("alice", HANDLE),
-            is_stored.then(|| claiming.id.clone()),
-            "{steps}"
-        );
-        world.publish(updates).expect("the same bytes again");
-        assert_eq!(world.look_up("alice", HANDLE), Some(claiming.id));
-        if let Some(outcome) = outcome {
-            assert!(is_stored && outcome.is_ok());
-            break;
-        }
-        steps += 1;
     }
 }
