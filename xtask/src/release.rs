@@ -10,6 +10,7 @@ use crate::{
     children,
     cli::Part,
     progress,
+    threads::side_by_side,
     tools::Tools,
     workspace::Workspace,
 };
@@ -51,12 +52,16 @@ pub(crate) fn run(workspace: &Workspace, arguments: &Arguments) -> anyhow::Resul
     for target in &arguments.targets {
         targets.insert(platform_of(target)?, Some(target.as_str()));
     }
-    let mut gateways = Vec::new();
-    for (platform, target) in targets {
-        gateways.push((platform, gateway::optimised(workspace, target)?));
-    }
-    build::parts(workspace, &tools, SHIPPED, Options::default())?;
-    pack(&tools, FOLDER, &gateways, arguments.for_npm)
+    let build_gateways = || -> anyhow::Result<Vec<_>> {
+        let build = |(platform, target)| Ok((platform, gateway::optimised(workspace, target)?));
+        targets.into_iter().map(build).collect()
+    };
+    // Linking and `wasm-opt` leave cores idle.
+    let (gateways, parts) = side_by_side(build_gateways, || {
+        build::parts(workspace, &tools, SHIPPED, Options::default())
+    });
+    parts?;
+    pack(&tools, FOLDER, &gateways?, arguments.for_npm)
 }
 
 /// Builds the release that tests install.

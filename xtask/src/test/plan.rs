@@ -26,6 +26,7 @@ const MAIN_PATHS: &[&str] = &[
 
 /// The files of [`Queue::Waiting`].
 const WAITING: &[&str] = &[
+    "agents/agent_object",
     "agents/commands",
     "agents/conversations",
     "agents/examples",
