@@ -79,6 +79,7 @@ test("wrong usage is an error in JSON too", async () => {
     ["serve"],
     ["serve", "--webhook", "http://127.0.0.1:1"],
     ["status", "--url", ""],
+    ["status", "--known", "user:ann"],
   ]) {
     assert.partialDeepStrictEqual(await machine.command("dave", ...args), { exit: 1, error: { code: "usage" } });
   }

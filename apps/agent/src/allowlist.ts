@@ -6,7 +6,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Address, AgentAddress, Delivery, Endpoint } from "@conclave/client";
-import { toAgent } from "./addresses.js";
+import { isUser, toAgent } from "./addresses.js";
 import { AgentError } from "./errors.js";
 import { logFailure } from "./log.js";
 
@@ -26,6 +26,8 @@ export class Allowlist {
 
   constructor({ accept, known }: { readonly accept?: "all" | "none"; readonly known?: string }) {
     this.listed = known ? known.split(",").map(toAgent) : undefined;
+    // The endpoint would admit a user's devices, and this list would then hide their messages.
+    if (this.listed?.some(isUser)) throw new AgentError("usage", "--known takes the names of agents, and no user");
     this.#allowsAll = accept !== "none";
   }
 
