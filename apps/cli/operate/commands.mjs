@@ -130,7 +130,8 @@ export const COMMANDS = {
     argument: "USER",
     options: ["backend-only"],
     summary: "Erase a user from the backend and from your agent, for ever",
-    details: `It retires the user's devices. Your agent forgets its conversations with them.
+    details: `It retires the user's devices. Your agent forgets its direct conversations with them.
+If it is a successor, its predecessors' stores are deleted, with every user's conversations.
 
 First end the user's login. If the command is interrupted, run it again. Run it again after a restore too.`,
     run: eraseUser,

@@ -14,7 +14,7 @@ import { requireUnhashed } from "./registry.mjs";
 const DEVICES_AT_ONCE = 250;
 
 const LEFT =
-  "Not erased: your app's own rows and logs, other agents, other people's devices, the user's own devices, and older backups.";
+  "Not erased: your agent's groups and cached files, your app's own rows and logs, other agents, other people's devices, the user's own devices, and older backups.";
 
 /** The command `erase-user`. */
 export async function eraseUser(/** @type {Context} */ { deployment, agent, argument: id, backendOnly, confirm }) {
@@ -27,7 +27,7 @@ export async function eraseUser(/** @type {Context} */ { deployment, agent, argu
       `This erases ${quoted(user)} at ${deployment.url} for ever, and retires all of the user's devices.`,
       `Devices: ${devices.length}`,
       hasAgent
-        ? "The agent's conversations with these devices are erased.\nA former agent's store is deleted as a whole."
+        ? "The agent's direct conversations with these devices are erased.\nA former agent's store is deleted as a whole."
         : "No agent takes part, so no conversation is erased.",
     ].join("\n"),
     "erase",
