@@ -115,7 +115,10 @@ describe("the commands that call the agent", () => {
     for (const command of ["verify", "restore"]) {
       const { code, stderr } = await run(command, archive.place);
       assert.equal(code, 1);
-      assert.match(stderr, /^error: .* can no longer be read: it has the part "agentStore"\n$/);
+      assert.match(
+        stderr,
+        /^error: .* can no longer be read: it has the part "agentStore"\. Use the build that made it\n$/,
+      );
     }
     assert.deepEqual(new Set(calls), new Set(["status"]));
   });

@@ -58,7 +58,7 @@ export class Archive {
     const extra = Object.keys(file.manifest).find((part) => file.manifest[part]?.pages?.length > 0);
     if (extra !== undefined)
       throw new Failure(
-        `the backup in ${this.place} is from version 0.5.0 or earlier, and can no longer be read: it has the part ${quoted(extra)}`,
+        `the backup in ${this.place} is from version 0.5.0 or earlier, and can no longer be read: it has the part ${quoted(extra)}. Use the build that made it`,
       );
     return file.manifest;
   }

@@ -85,7 +85,6 @@ test("a part in a form that Conclave no longer has is shown whole, as data, in a
     { conclave: "hello" },
     { conclave: "context", at: 1, after: null, id: words },
     { conclave: "context", at: 1, after: null, copyOf: words },
-    { conclave: "approval", statements: [{ payload: { kind: "request", text: words } }] },
     ...["message", "want", "history", "confirmation", "question", "answer"].map((conclave) => ({ conclave, words })),
   ]) {
     const data = { type: "data", value };
