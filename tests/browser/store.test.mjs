@@ -137,7 +137,7 @@ describe("the store in a browser", () => {
         }),
       "the tables are another store's": (names) =>
         window.stores.change(names.store, ["schema_meta"], (store, { bytes }) => {
-          const row = { singleton: 1, version: 5, baseline: 5, store_id: "another", migrated_from: null };
+          const row = { singleton: 1, version: 7, baseline: 7, store_id: "another", migrated_from: null };
           store("schema_meta").put(bytes(JSON.stringify(row)), [1]);
         }),
       "all but the version is emptied": (names) =>

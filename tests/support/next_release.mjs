@@ -43,7 +43,12 @@ export function writeNextRelease(folder) {
   fs.cpSync(path.join(TARGET, "client-package"), folder, { recursive: true });
   /** @param {string} name */
   const inDist = (name) => path.join(folder, "dist", name);
-  fs.appendFileSync(inDist("rules/value_migrations.js"), `\nVALUE_MIGRATIONS.push(${VALUE_MIGRATION});`);
+  // A release build is minified, so the module reaches its list by the exported name.
+  fs.appendFileSync(
+    inDist("rules/value_migrations.js"),
+    `\nimport { VALUE_MIGRATIONS as released } from "./value_migrations.js";
+    released.push(${VALUE_MIGRATION});`,
+  );
   fs.copyFileSync(REPLACED[MODULE], inDist(MODULE));
   fs.copyFileSync(REPLACED[GLUE], inDist("suite.js"));
   // Unlike the package, it has one instance for all openings.
