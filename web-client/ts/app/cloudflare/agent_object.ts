@@ -228,6 +228,9 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   async alarm(): Promise<void> {
     // The app has deleted the object's storage.
     if (this.#identity() === undefined) return;
+    // An alarm that went off while `rest` was closing the agent must not open it again.
+    if (this.#awake?.isClosing) await this.#awake.closed;
+    if (this.#schedule.hasComeToRest) return;
     const over = new AbortController();
     const before = this.#awake;
     await this.#whenAwake(async (agent) => {

@@ -47,6 +47,18 @@ test("an agent at rest has no alarm, also after a webhook, a call or a failure, 
   );
 });
 
+test("an agent comes to rest when it has closed, and maintenance that ends later sets no alarm", (t) => {
+  const seconds = object(t)((schedule) => {
+    schedule.opening();
+    schedule.rest(true);
+    assert.equal(schedule.hasComeToRest, false);
+    schedule.closed(Date.now());
+    assert.equal(schedule.hasComeToRest, true);
+    schedule.again();
+  });
+  assert.equal(seconds, Infinity);
+});
+
 test("resets delay the next opening only while no work is finished between them", (t) => {
   const after = object(t);
   const open = (schedule) => schedule.opening();

@@ -49,6 +49,11 @@ export class Schedule {
     if (!isOpen) void this.#storage.deleteAlarm();
   }
 
+  /** Whether the agent is at rest, and its last opening has ended. */
+  get hasComeToRest(): boolean {
+    return this.#isResting() && this.#read().unclosed === 0;
+  }
+
   /** The app starts the agent. The opening that follows sets the alarm. */
   endRest(): void {
     if (this.#isResting()) this.#storage.kv.delete(RESTING_KEY);
@@ -73,9 +78,9 @@ export class Schedule {
     this.stillOpen();
   }
 
-  /** Maintenance has more to do. */
+  /** Maintenance has more to do. Its time slice can end after the agent has closed. */
   again(): void {
-    this.#setAlarm(Date.now());
+    if (!this.hasComeToRest) this.#setAlarm(Date.now());
   }
 
   /** `dueAt` is in milliseconds since the epoch. */
