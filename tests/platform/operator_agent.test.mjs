@@ -199,7 +199,7 @@ describe("erase-user", () => {
 
   test("nothing changes without a confirmation, or if the agent does not answer", async () => {
     for (const [options, message] of [
-      [{ confirm: (preview) => Promise.reject(new Failure(preview)) }, /Devices: 2\nThe agent's conversations/],
+      [{ confirm: (preview) => Promise.reject(new Failure(preview)) }, /Devices: 2\nThe agent's direct/],
       [{ agent: { exists: () => Promise.reject(new Failure("down")) } }, /Nothing was changed/],
     ]) {
       const world = new World();
