@@ -201,18 +201,16 @@ impl Contacts {
         )
     }
 
-    /// Whether a notice of `bytes` fits its author's quota, together with the `open` ones.
+    /// Whether a post's notice fits its author's quota, together with the `open` ones.
     pub(crate) fn has_room_for_notice(
         &self,
-        id: &ConversationId,
-        author: AgentId,
-        bytes: u64,
+        post: &PostIntent,
         open: &Notices,
         topics: &Topics,
         now_ms: u64,
     ) -> bool {
         Quotas::new(&self.tracker, &self.policy, self.local_id, now_ms)
-            .has_room_for_notice(id, author, bytes, open, topics)
+            .has_room_for_notice(post, open, topics)
     }
 
     /// Counts the standings and the stored bytes again, without deciding anything.

@@ -10,11 +10,11 @@ use crate::binding::FullNotice;
 use crate::engine::io::limits::{GREETING_BYTES_MAX, NEWCOMER_BYTES_MAX, NOTICE_BYTES_PER_PARTY_MAX};
 use crate::engine::io::timing::DAY_MS;
 use crate::engine::io::{Accept, Ignored, Policy};
-use crate::engine::notices::Notices;
+use crate::engine::notices::{Notices, notice_bytes};
 use crate::engine::protocol::{Conversation, RecordBytes};
 use crate::engine::topics::{Topics, Verdict, Watched};
 use crate::membership::Membership;
-use crate::values::{CONTENT_BYTES_MAX, ConversationId, MEMBERS_MAX, PostIntent};
+use crate::values::{CONTENT_BYTES_MAX, MEMBERS_MAX, PostIntent};
 
 /// The bytes of the longest first post of the largest group.
 const POST_BYTES_MAX: u64 =
@@ -167,19 +167,13 @@ impl<'a> Quotas<'a> {
         (!self.has_room(watched, conversation, bytes)).then_some(bytes)
     }
 
-    /// Whether a notice fits into the room that posts and the `open` notices leave in its author's quota.
+    /// Whether a post's notice fits into the room that posts and the `open` notices leave in its author's quota.
     ///
     /// Notices do not count the other way round. They end only when their conversation is read, so they must not stop it.
-    pub(super) fn has_room_for_notice(
-        &self,
-        id: &ConversationId,
-        author: AgentId,
-        bytes: u64,
-        open: &Notices,
-        topics: &Topics,
-    ) -> bool {
+    pub(super) fn has_room_for_notice(&self, post: &PostIntent, open: &Notices, topics: &Topics) -> bool {
+        let (author, bytes) = (post.author_agent_id, notice_bytes(post));
         let usage = self.tracker.usage(&author);
-        let Some(watched) = topics.get(id) else {
+        let Some(watched) = topics.get(&post.conversation_id) else {
             return false;
         };
         if usage.standing == Standing::Blocked {

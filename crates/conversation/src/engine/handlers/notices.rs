@@ -5,7 +5,7 @@ use conclave_crypto::{AgentCard, AgentId};
 use crate::engine::Engine;
 use crate::engine::io::limits::UNFINISHED_SENDS_MAX;
 use crate::engine::io::{Delivered, Effect, Ignored, RouterKind, StepBuilder};
-use crate::engine::notices::{Verdict, notice_bytes};
+use crate::engine::notices::Verdict;
 use crate::engine::protocol::Fact;
 use crate::engine::topics::Watched;
 use crate::values::{ConversationId, PostId, PostIntent};
@@ -68,16 +68,10 @@ impl Engine {
     }
 
     pub(crate) fn has_room_for_notice(&self, post: &PostIntent, now_ms: u64) -> bool {
-        let (id, author) = (&post.conversation_id, post.author_agent_id);
-        self.notices.count(id, author) < UNFINISHED_SENDS_MAX
-            && self.contacts.has_room_for_notice(
-                id,
-                author,
-                notice_bytes(post),
-                &self.notices,
-                &self.topics,
-                now_ms,
-            )
+        self.notices.count(&post.conversation_id, post.author_agent_id) < UNFINISHED_SENDS_MAX
+            && self
+                .contacts
+                .has_room_for_notice(post, &self.notices, &self.topics, now_ms)
     }
 
     /// Gives the local post that was just bound its notice, and lets it wait if the order rule says so.
