@@ -9,6 +9,12 @@ export const ROUTE_PATH = "/conclave/agent-operator/";
 /** What a server answers for a path that it does not know. A single-page app answers with its page. */
 const UNKNOWN_PATH_STATUSES = [200, 404, 405];
 
+/** Tells each call's result from the JSON of another route. */
+const IS_RESULT = {
+  health: (/** @type {any} */ answer) => Array.isArray(answer.problems),
+  erase: (/** @type {any} */ answer) => answer.isDone !== undefined,
+};
+
 /** The server works, and something other than the route has answered, such as the app's login. A route may still be behind that. */
 export class ForeignAnswer extends Failure {}
 
@@ -41,7 +47,7 @@ export class AgentRoute {
 
   /** @returns {Promise<{ name?: string, problems: { code: string, message: string }[] }>} */
   health() {
-    return this.#call("health", undefined, (answer) => Array.isArray(answer.problems));
+    return this.#call("health");
   }
 
   /**
@@ -49,13 +55,15 @@ export class AgentRoute {
    * @param {{ user: string, devices: string[] }} erasure @returns {Promise<{ isDone: boolean, conversations: number }>}
    */
   erase(erasure) {
-    return this.#call("erase", JSON.stringify(erasure), (answer) => answer.isDone !== undefined);
+    return this.#call("erase", JSON.stringify(erasure));
   }
 
   /** Whether the Worker has the route. It opens no agent: the route checks the token, and then refuses the GET. */
   async exists() {
     try {
-      return await this.#call("erase", undefined, () => false);
+      await this.#call("erase");
+      // The route would not have answered that with a result.
+      return false;
     } catch (error) {
       if (error instanceof MissingRoute) return false;
       if (error instanceof AgentRefusal && error.code === "unimplemented") return true;
@@ -63,20 +71,20 @@ export class AgentRoute {
     }
   }
 
-  /** @param {string} name @param {string | undefined} body @param {(answer: any) => boolean} isTrue */
-  #call(name, body, isTrue) {
+  /** @param {keyof typeof IS_RESULT} name @param {string} [body] */
+  #call(name, body) {
     const url = this.origin + ROUTE_PATH + name;
     const token = requireOperatorToken(this.origin, this.#token);
     const headers = { authorization: `Bearer ${token}`, ...(body && { "content-type": "application/json" }) };
-    const attempt = () => this.#send(new Request(url, { method: body ? "POST" : "GET", headers, body }), isTrue);
+    const attempt = () => this.#send(new Request(url, { method: body ? "POST" : "GET", headers, body }), name);
     return this.#isConfirmed ? withRetries(attempt) : attempt();
   }
 
-  /** @param {Request} request @param {(answer: any) => boolean} isTrue */
-  async #send(request, isTrue) {
+  /** @param {Request} request @param {keyof typeof IS_RESULT} name */
+  async #send(request, name) {
     const { status, body } = await exchange(request);
     const answer = parseJson(body) ?? {};
-    if (status === 200 && isTrue(answer)) return answer;
+    if (status === 200 && IS_RESULT[name](answer)) return answer;
     const { code, message, retryable } = answer;
     if (typeof code !== "string" || typeof retryable !== "boolean") {
       const text = `the answer of ${this.origin} (HTTP ${status}) is not from \`routeOperator\`; check the address, and that your Worker calls it`;

@@ -53,19 +53,19 @@ export async function routeOperator(
 ): Promise<Response | null> {
   const call = PATH.exec(new URL(request.url).pathname)?.[1];
   if (call === undefined) return null;
-  const answer = call === "health" ? answerHealth : answerErase;
-  const { status, body } = await asOperator(request, options, async (name) =>
-    answer(request, agents.getByName(name) as AgentStub),
-  ).catch((thrown: unknown) => workerFailure("authenticate failed", thrown));
+  const { status, body } = await answerCall(call, request, agents, options).catch((thrown: unknown) =>
+    workerFailure("authenticate failed", thrown),
+  );
   const headers = { "cache-control": "no-store", ...(status === 401 && { "www-authenticate": "Bearer" }) };
   return Response.json(body, { status, headers });
 }
 
-/** Calls `answer` with the object's name, or refuses the caller. Rejects only if the app's `authenticateOperator` does. */
-async function asOperator(
+/** Passes the call to the operator's agent, or refuses the caller. Rejects only if the app's `authenticateOperator` does. */
+async function answerCall(
+  call: string,
   request: Request,
+  agents: { getByName(name: string): object },
   { authenticateOperator }: RouteOperatorOptions,
-  answer: (objectName: string) => Promise<Answer>,
 ): Promise<Answer> {
   const headers = new Headers(request.headers);
   if (headers.has("origin")) return refusal(403, "permission-denied", "this route is not for pages");
@@ -75,8 +75,13 @@ async function asOperator(
   if (caller && "user" in caller) return refusal(403, "permission-denied", "this route is not for users");
   if (typeof caller?.agent !== "string")
     return refusal(401, "unauthenticated", "send the operator's token as `Authorization: Bearer TOKEN`");
-  // Usually the object was reset. Strangers cannot use up the log's rate limit for this message.
-  return answer(caller.agent).catch((thrown: unknown) => workerFailure("call of the agent failed", thrown));
+  try {
+    const agent = agents.getByName(caller.agent) as AgentStub;
+    return await (call === "health" ? answerHealth(request, agent) : answerErase(request, agent));
+  } catch (thrown) {
+    // Usually the object was reset. Strangers cannot use up the log's rate limit for this message.
+    return workerFailure("call of the agent failed", thrown);
+  }
 }
 
 async function answerHealth({ method }: Request, agent: AgentStub): Promise<Answer> {
