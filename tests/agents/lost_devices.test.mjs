@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { Deployment as Operated } from "../../apps/cli/operate/deployment.mjs";
-import { deviceOf, judgePost, listDevices, recipientsOf } from "../../target/client-package/dist/app.js";
+import { deviceOf, judgePost, listDevices } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { texts } from "../support/machine.mjs";
@@ -24,26 +24,31 @@ const device = async (user, browser, options) =>
 const program = (name, options) => open({ name, credential: PROGRAM_KEY, ...options });
 const checkOf = async (reader, { address: author }, options) =>
   (await judgePost(reader, author, { author }, options)).device;
+const usableDevices = async (reader, user, options) =>
+  (await listDevices(reader, user, options))
+    .filter(({ state, isAccepted }) => state === "active" && isAccepted)
+    .map(({ agent }) => agent)
+    .sort();
 
 test("devices that are younger than a restored backup get posts again, whether they were open or closed", async () => {
   await using shop = await program("shop");
   await using careful = await program("careful", { newDevices: "ask" });
   await using old = await device("dana", "old");
-  await recipientsOf(careful, old.user, NOW);
+  await listDevices(careful, old.user, NOW);
   await operate(deployment.url, "backup", `${folder.path}/young`);
   await using stayed = await device("dana", "stayed");
   const closed = await device("dana", "closed");
   await stayed.send(shop.address, "before").finally(closed.close);
 
   await operate(deployment.url, "restore", `${folder.path}/young`);
-  const recipients = async () => (await recipientsOf(shop, old.user, NOW)).toSorted();
+  const recipients = () => usableDevices(shop, old.user, NOW);
   await until("the open device", async () => (await recipients()).includes(stayed.address), 2 * SOON_MS);
   assert.deepEqual(await recipients(), [old.address, stayed.address].sort());
   await using reopened = await device("dana", "closed");
   await until("the reopened device", async () => (await recipients()).includes(closed.address));
   await shop.send(reopened.address, "after");
   await until("the post", async () => (await texts(reopened, shop.address)).includes("after"));
-  assert.deepEqual(await recipientsOf(careful, old.user, NOW), [old.address]);
+  assert.deepEqual(await usableDevices(careful, old.user, NOW), [old.address]);
 });
 
 test("a lost device whose name was suspended meanwhile is not taken back, and logs why", async () => {
@@ -81,5 +86,5 @@ test("an erased user's device stays retired for itself and for its peers, also a
   await using returned = await device("erin", "new");
   await listDevices(acquainted, erased.user, NOW);
   assert.equal((await deviceOf(acquainted, erased.address, NOW)).state, "retired");
-  assert.deepEqual(await recipientsOf(acquainted, erased.user), [returned.address]);
+  assert.deepEqual(await usableDevices(acquainted, erased.user), [returned.address]);
 });

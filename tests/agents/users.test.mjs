@@ -6,11 +6,11 @@ import { Endpoint, withContext } from "../../target/client-package/dist/node.js"
 import { checkExport, reportText, verify } from "../../target/client-package/dist/verify.js";
 import {
   acceptDevice,
+  addressWith,
   conversation,
   deviceOf,
   judgePost,
   listDevices,
-  recipientsOf,
   retireDevice,
   userOf,
   watchDevices,
@@ -40,6 +40,12 @@ const program = (name, options) =>
 const checkOf = async (reader, { address: author }, position, options) =>
   (await judgePost(reader, author, { author, position }, options)).device;
 const states = (devices) => Object.fromEntries(devices.map(({ agent, state }) => [agent, state]));
+
+/** The device of a user with which `endpoint` would begin a conversation. */
+async function chosenDevice(endpoint, user) {
+  const names = (await addressWith(endpoint, [user])).slice("group:".length).split(",");
+  return `agent:${names.find((name) => name !== endpoint.name)}`;
+}
 
 /** A `fetch` that counts lookups of users, and lets a test answer a call in the deployment's place. */
 function intercepted() {
@@ -74,7 +80,6 @@ test("each user of one machine has a device, and gets a new one after the store 
   assert.equal(await Endpoint.inspect({ url: machine.url, credential: await loginOf(id) }), "create");
   await using fresh = await open(id);
   assert.deepEqual(states(await listDevices(fresh)), { [first.address]: "active", [fresh.address]: "active" });
-  assert.deepEqual(await recipientsOf(fresh, fresh.user), [first.address]);
   await assert.rejects(fresh.move("a passphrase that is long enough"), { code: "invalid-options" });
 });
 
@@ -172,11 +177,11 @@ test("a device that dropped out is active again when it is opened", async () => 
   for (let browser = 1; browser <= 5; browser++) await (await device("jon", browser)).close();
   await using shop = await program("jons-shop");
   assert.equal((await deviceOf(shop, first.address)).state, "idle");
-  assert.equal((await recipientsOf(shop, "user:jon")).length, 5);
+  assert.equal((await listDevices(shop, "user:jon")).filter(({ state }) => state === "active").length, 5);
   await using _again = await device("jon", 0);
   await until(
     "the report",
-    async () => (await recipientsOf(shop, "user:jon", NOW)).includes(first.address),
+    async () => (await deviceOf(shop, first.address, NOW)).state === "active",
     undefined,
     200,
   );
@@ -185,7 +190,7 @@ test("a device that dropped out is active again when it is opened", async () => 
 test("a new device needs only the login, is known like the old one, causes no `key-change` and gets no old post", async () => {
   await using shop = await program("kais-shop", { accept: "none" });
   await using laptop = await device("kai", "laptop");
-  await shop.send((await recipientsOf(shop, laptop.user))[0], "earlier");
+  await shop.send(await chosenDevice(shop, laptop.user), "earlier");
   await using thief = await device("kai", "elsewhere");
   await thief.send(shop.address, "later");
   assert.equal(await userOf(shop, thief.address), laptop.user);
@@ -252,7 +257,7 @@ test("a peer asks about a user once a minute, uses the stored answer offline, an
   await using lea = await open("lea");
   const changes = [];
   watchDevices(shop, (user) => changes.push(user));
-  assert.deepEqual(await recipientsOf(shop, lea.user, NOW), [lea.address]);
+  assert.equal(await chosenDevice(shop, lea.user), lea.address);
   await until("the change", () => changes.includes(lea.user));
   const before = network.lookups;
   assert.equal(await userOf(shop, lea.address), lea.user);
@@ -266,7 +271,6 @@ test("a peer asks about a user once a minute, uses the stored answer offline, an
   await assert.rejects(deviceOf(shop, lea.address, NOW), { code: "network-unavailable", retryable: true });
   await assert.rejects(listDevices(shop, "user:unseen"), { code: "network-unavailable" });
   await assert.rejects(listDevices(shop), { code: "no-user" });
-  await assert.rejects(recipientsOf(lea, undefined), { code: "invalid-address" });
 });
 
 test("an answer that lists another user's device sends nothing to it", async () => {
@@ -279,21 +283,23 @@ test("an answer that lists another user's device sends nothing to it", async () 
     const answer = await fetch(url, { ...init, body: swap(init.body, "\x03mia", "\x03eve") });
     return new Response(swap(await answer.arrayBuffer(), "\x03eve", "\x03mia"), answer);
   };
-  await assert.rejects(recipientsOf(shop, "user:mia"), { code: "registry-untrusted" });
+  await assert.rejects(addressWith(shop, ["user:mia"]), { code: "registry-untrusted" });
   await assert.rejects(userOf(shop, eve.address), { code: "registry-untrusted" });
 });
 
 test("with `newDevices: ask`, a new device gets nothing and its posts do not count until it is accepted", async () => {
   await using shop = await program("noas-shop", { newDevices: "ask" });
-  await using laptop = await device("noa", "laptop");
-  assert.deepEqual(await recipientsOf(shop, laptop.user), [laptop.address]);
+  // A late report that it is open would put the laptop before the phone.
+  const laptop = await device("noa", "laptop");
+  await laptop.close();
+  assert.equal(await chosenDevice(shop, laptop.user), laptop.address);
   await using phone = await device("noa", "phone");
   const check = () => checkOf(shop, phone, 0);
   assert.equal(await check(), "unaccepted");
-  assert.deepEqual(await recipientsOf(shop, laptop.user, NOW), [laptop.address]);
+  assert.equal(await chosenDevice(shop, laptop.user), laptop.address);
   await acceptDevice(shop, phone.address);
   assert.equal(await check(), "ok");
-  assert.deepEqual((await recipientsOf(shop, laptop.user, NOW)).toSorted(), [laptop.address, phone.address].sort());
+  assert.equal(await chosenDevice(shop, laptop.user), phone.address);
   assert.equal((await deviceOf(shop, phone.address)).isNew, true);
 });
 
@@ -310,7 +316,7 @@ test("a retired device keeps its history and sends no more, and peers mark its l
   await retireDevice(phone, stolen.address);
   assert.deepEqual(states(await listDevices(phone)), { [phone.address]: "active", [stolen.address]: "retired" });
   assert.deepEqual([await check(1, NOW), await check(undefined), await check(0)], ["retired", "retired", "ok"]);
-  assert.deepEqual(await recipientsOf(shop, phone.user), [phone.address]);
+  assert.equal(await chosenDevice(shop, phone.user), phone.address);
 
   await assert.rejects(stolen.send(shop.address, "after"), { code: "device-retired" });
   await stolen.close();

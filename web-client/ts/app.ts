@@ -23,7 +23,6 @@ export {
   judgePost,
   listDevices,
   type LookupOptions,
-  recipientsOf,
   userOf,
   watchDevices,
 } from "./app/users/devices.js";

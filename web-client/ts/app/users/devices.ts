@@ -77,23 +77,6 @@ export async function listDevices(
   return (await abortable(partsOf(endpoint).directory.devices(user, maxAgeMs), options.signal)).devices;
 }
 
-/** Returns the devices at which a user can be reached: the active and accepted ones, without this one. Their cards are verified. */
-export async function recipientsOf(
-  endpoint: Endpoint,
-  user: UserAddress,
-  options: LookupOptions = {},
-): Promise<readonly AgentAddress[]> {
-  maxAgeOf(options);
-  // `listDevices` would take a missing user for the own one.
-  checkUser(user ?? "user:");
-  const agents = (await listDevices(endpoint, user, options))
-    .filter(({ agent, state, isAccepted }) => state === "active" && isAccepted && agent !== endpoint.address)
-    .map(({ agent }) => agent);
-  const { directory } = partsOf(endpoint);
-  await abortable(Promise.all(agents.map((agent) => directory.requireDeviceOf(user, agent))), options.signal);
-  return agents;
-}
-
 /** Returns the user of a device, or `undefined` for any other agent. Only the first call for a device needs the network. */
 export async function userOf(
   endpoint: Endpoint,
