@@ -126,6 +126,7 @@ pub(crate) fn open<S: Sql>(
     randomness: &mut dyn Randomness,
 ) -> Result<Signers, RegistryOpenError> {
     sql.transaction(|| {
+        refuse_unversioned(sql)?;
         SCHEMA.migrate(sql)?;
         let foundation = sql.query("SELECT wire_version, signer FROM foundation", &[])?;
         let first_thumbprint = match foundation.first() {
@@ -142,6 +143,18 @@ pub(crate) fn open<S: Sql>(
         }
         Signers::load(sql, &first_thumbprint, configuration)
     })
+}
+
+/// A Registry that has recorded no version would be taken for an empty database.
+fn refuse_unversioned(sql: &impl Sql) -> Result<(), MigrationError> {
+    let tables = "SELECT name FROM sqlite_master WHERE name IN ('foundation', 'migration')";
+    match sql.query(tables, &[])?.as_slice() {
+        [only] if only.text(0)? == "foundation" => Err(MigrationError::EarlierSchema {
+            found: 0,
+            baseline: SCHEMA.baseline,
+        }),
+        _ => Ok(()),
+    }
 }
 
 /// Returns the thumbprint URI of the first key.

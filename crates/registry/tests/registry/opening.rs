@@ -172,14 +172,14 @@ fn a_storage_of_a_later_schema_is_refused() {
 fn a_storage_of_an_earlier_schema_is_refused() {
     let file = File::new("earlier");
     drop(file.open(None, 1).unwrap());
-    file.database()
-        .execute("UPDATE migration SET version = 1", &[])
-        .unwrap();
-    let refusal = MigrationError::EarlierSchema {
-        found: 1,
-        baseline: 2,
-    };
-    assert_eq!(file.open(None, 1).err(), Some(refusal.into()));
+    for (ageing, found) in [
+        ("UPDATE migration SET version = 1", 1),
+        ("DROP TABLE migration", 0),
+    ] {
+        file.database().execute(ageing, &[]).unwrap();
+        let refusal = MigrationError::EarlierSchema { found, baseline: 2 };
+        assert_eq!(file.open(None, 1).err(), Some(refusal.into()));
+    }
 }
 
 #[test]
