@@ -26,11 +26,17 @@ describe("the operator of an agent", { timeout: 16 * SOON_MS }, () => {
   });
   after(() => objects.stop());
 
+  async function newDevice(t, user) {
+    const credential = await loginOf(user);
+    const storageName = crypto.randomUUID();
+    const device = await Endpoint.open({ url: `${objects.url}/conclave`, store: ":memory:", storageName, credential });
+    t.after(() => device.close());
+    return device;
+  }
+
   /** A new device of the user writes a text. Resolves with its name when it has the reply. */
   async function talk(t, user, agent, text) {
-    const credential = await loginOf(user);
-    const device = await Endpoint.open({ url: `${objects.url}/conclave`, store: ":memory:", credential });
-    t.after(() => device.close());
+    const device = await newDevice(t, user);
     const chat = conversation(device, agent);
     await chat.send(text);
     await eventually("the reply", async () => (await chat.load()).rows.some((row) => row.text === `re: ${text}`));
@@ -75,6 +81,19 @@ describe("the operator of an agent", { timeout: 16 * SOON_MS }, () => {
       assert.deepEqual(await erase({ user: "user:ida", devices: [`agent:${his}`] }), { isDone: true, conversations });
       assert.deepEqual(await areStored(["her words", "his words"]), [false, true]);
     }
+  });
+
+  test("a first post that the agent meets after the erasure is not stored, and a wrong list bars nobody else", async (t) => {
+    const [hers, his] = await Promise.all([newDevice(t, "kim@example.org"), newDevice(t, "leo")]);
+    await erase({ user: hers.user, devices: [hers.address, his.address] });
+    // The route retires nobody, so she can still publish what would have waited at the backend.
+    await conversation(hers, "agent:desk").send("her late words");
+    await hers.settled();
+    // The agent reads its invitations in order.
+    await his.send("agent:desk", "his late words");
+    const texts = ["kim@example.org", hers.name, "her late words", "his late words"];
+    assert.deepEqual(await areStored(texts), [false, false, false, true]);
+    await talk(t, "kim@example.org", "agent:desk", "she has returned");
   });
 
   test("a successor answers, and its predecessor's store goes with an erased user, but not with a mistyped id", async (t) => {

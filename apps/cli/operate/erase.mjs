@@ -10,8 +10,8 @@ import { Failure, messageOf } from "../shared/failure.mjs";
 import { progress, quoted } from "../shared/terminal.mjs";
 import { requireUnhashed } from "./registry.mjs";
 
-/** A user can register any number of devices, and a call's body has a limit. */
-const DEVICES_AT_ONCE = 250;
+/** A user can register any number of devices, and the agent looks up each one that a call lists. */
+const DEVICES_AT_ONCE = 32;
 
 const LEFT =
   "Not erased: your agent's groups and cached files, your app's own rows and logs, other agents, other people's devices, the user's own devices, and older backups.";

@@ -75,6 +75,13 @@ export const MISTAKES = {
     foundBy: "an erased user stays erased",
     seed: 30,
   },
+  "a-first-post-outlasts-the-erasure": {
+    file: "web-client/ts/app/cloudflare/erasure.ts",
+    right: "await barFirstPosts(agent, erasure);",
+    wrong: "",
+    foundBy: "an erased user stays erased",
+    seed: 48,
+  },
   "a-groups-reply-goes-to-the-author": {
     file: "web-client/ts/app/serve/reply.ts",
     right: "writeOnce(address,",

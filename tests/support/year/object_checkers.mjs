@@ -35,10 +35,9 @@ export const OBJECT_CHECKERS = {
 function* tracesOf(world, { user }) {
   const { engine, storage } = world.shop;
   const id = user.slice("user:".length);
-  const devices = world
-    .devicesOf(user)
-    .flatMap(({ address }) => (world.operator.overtaken.has(address) ? [] : address));
-  const names = new RegExp([`(user:|user%3A|list/)${id}`, ...devices].join("|"));
+  const names = new RegExp(
+    [`(user:|user%3A|list/)${id}`, ...world.devicesOf(user).map((one) => one.address)].join("|"),
+  );
   const textOf = (value) => (value instanceof Uint8Array ? Buffer.from(value).toString() : JSON.stringify(value));
   for (const [table, row] of [...storage.dump(), ...engine.database.entries().map((entry) => ["the values", entry])]) {
     const text = Object.values(row).map(textOf).join();

@@ -7,8 +7,6 @@ import { DAY, HOUR, SECOND } from "./scheduler.mjs";
 const ABSENCE_MS = 60 * DAY;
 
 export class Operator {
-  /** The devices whose invitation the shop had not read when their erasure began. `docs/operations.md` warns that it stays. */
-  overtaken = new Set();
   #world;
   #shop;
   #erasures = [];
@@ -37,17 +35,11 @@ export class Operator {
     this.#erasures.push(erasure);
     const devices = world.registry.lookUp(user).devices.map(({ agent }) => agent);
     for (const device of devices) world.retire(device);
-    const hasUnreadInvitation = (device) => {
-      const side = shop.engine.sides.get(device);
-      return side?.phase === "unknown" && side.topic.beginner !== undefined;
-    };
-    for (const device of devices.filter(hasUnreadInvitation)) this.overtaken.add(device);
     if (kill !== undefined && shop.running.length > 0) shop.running[0].writesLeft = kill;
     const giveUpAt = world.time.now + HOUR;
     while (!(await this.#call({ user, devices })).isDone)
       if (world.time.now > giveUpAt) throw new Error(`the erasure of ${user} does not end`);
     world.registry.erase(user);
-    for (const device of shop.engine.forgotten) this.overtaken.delete(device);
     erasure.isDone = true;
   }
 

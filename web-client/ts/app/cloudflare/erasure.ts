@@ -6,6 +6,8 @@
  * only a part. Every step is safe to repeat.
  */
 import type { ObjectStorage } from "../../endpoint/index.js";
+import { hasCode } from "../../rules/errors.js";
+import type { AgentAddress } from "../../rules/types.js";
 import type { ClientParts } from "../parts.js";
 import { forgetCounted } from "../users/judge.js";
 import { StoredLineage } from "./lineage.js";
@@ -23,20 +25,21 @@ interface OpenAgent {
 export async function eraseUser(storage: ObjectStorage, agent: OpenAgent, erasure: Erasure): Promise<Erased> {
   const forgotten = await forgetConversations(agent, erasure);
   if (!forgotten.isDone) return forgotten;
-  agent.budget.forget(erasure.user);
   // A former agent's store never opens again, so it can only go as a whole. A mistyped id, which has no devices, must not cost it.
   const lineage = new StoredLineage(storage);
-  if (erasure.devices.length === 0 || lineage.deletionDueAt === Infinity) return forgotten;
-  lineage.deleteSome();
-  return { ...forgotten, isDone: false };
+  if (erasure.devices.length > 0 && lineage.deletionDueAt < Infinity) {
+    lineage.deleteSome();
+    return { ...forgotten, isDone: false };
+  }
+  await barFirstPosts(agent, erasure);
+  agent.budget.forget(erasure.user);
+  return forgotten;
 }
 
-/** The last call also deletes her list of devices. */
-async function forgetConversations(
-  { parts: { endpoint, directory }, budget }: OpenAgent,
-  { user, devices: listed }: Erasure,
-): Promise<Erased> {
-  const stored = (await directory.stored(user))?.map(({ agent }) => agent) ?? [];
+/** Needs no network. The last call also deletes her list of devices. */
+async function forgetConversations(agent: OpenAgent, { user, devices: listed }: Erasure): Promise<Erased> {
+  const { directory } = agent.parts;
+  const stored = (await directory.stored(user))?.map((device) => device.agent) ?? [];
   // A restored Registry lacks the devices that are younger than its backup, and so does a list that was stored since.
   const devices = [...new Set([...listed, ...stored, ...(await directory.storedDevicesOf(user))])];
   directory.stopStoring(user, devices);
@@ -46,13 +49,35 @@ async function forgetConversations(
     const owner = await directory.storedUserOf(device);
     if (owner !== undefined && owner !== user) continue;
     if (conversations === AT_ONCE) return { isDone: false, conversations };
-    await endpoint.forget(device);
-    await forgetCounted(endpoint, device);
-    // A reply is charged to the device itself if the Registry has not named its user.
-    budget.forget(device);
-    await directory.forgetDevice(device);
+    await forgetDevice(agent, device);
     if (owner !== undefined) conversations += 1;
   }
   await directory.forgetUser(user);
   return { isDone: true, conversations };
+}
+
+/**
+ * A device's first post may still wait at the backend, and `forget` bars only an agent that the store has met. So this meets each
+ * listed device by blocking it, and forgets it again. That takes one lookup for each.
+ */
+async function barFirstPosts(agent: OpenAgent, { user, devices }: Erasure): Promise<void> {
+  const { endpoint, directory } = agent.parts;
+  for (const device of devices) {
+    try {
+      if (!(await directory.isDeviceOf(user, device))) continue;
+      await endpoint.block(device);
+    } catch (thrown) {
+      // It is barred already, or the Registry gives out no card for it.
+      if (!hasCode(thrown, "forgotten", "unknown-agent")) throw thrown;
+    }
+    await forgetDevice(agent, device);
+  }
+}
+
+async function forgetDevice({ parts, budget }: OpenAgent, device: AgentAddress): Promise<void> {
+  await parts.endpoint.forget(device);
+  await forgetCounted(parts.endpoint, device);
+  // A reply is charged to the device itself if the Registry has not named its user.
+  budget.forget(device);
+  await parts.directory.forgetDevice(device);
 }
