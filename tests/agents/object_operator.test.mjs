@@ -109,6 +109,16 @@ describe("the operator of an agent", { timeout: 16 * SOON_MS }, () => {
     assert.deepEqual(await areStored(["an old secret", "a new question"]), [false, true]);
   });
 
+  test("an object with a table of an earlier version gets one error, and erases nothing", async () => {
+    await desk("runSql", "CREATE TABLE conclave_older (words)");
+    await objects.restart();
+    const { code, message, retryable } = await erase({ user: "user:hana" });
+    assert.deepEqual([code, retryable], ["pre-reset", false]);
+    assert.match(message, /0\.5\.0 or earlier.*conclave_older/);
+    assert.deepEqual(await areStored(["a new question"]), [true]);
+    await desk("runSql", "DROP TABLE conclave_older");
+  });
+
   test("status, backup and restore succeed without a warning", async (t) => {
     const folder = temporaryFolder();
     t.after(() => folder.remove());

@@ -21,6 +21,10 @@ export class Agent extends AgentObject {
     this.ctx.storage.kv.put("deployed", options);
   }
 
+  runSql(statement) {
+    this.ctx.storage.sql.exec(statement);
+  }
+
   deleteValue(key) {
     return this.use(({ values }) => values.delete(key));
   }

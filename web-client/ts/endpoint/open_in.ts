@@ -3,6 +3,7 @@
  * neither, so these two ways to open an endpoint are not options of `Endpoint.open`.
  */
 import { checkOpenOptions, type OpenOptions } from "./deployment/open_options.js";
+import { refuseOlderTables } from "./durable_object/database.js";
 import { objectHost } from "./durable_object/host.js";
 import type { ObjectStorage } from "./durable_object/storage.js";
 import { Endpoint } from "./endpoint.js";
@@ -10,12 +11,13 @@ import { HOST } from "./host/select.js";
 import type { StoreOptions } from "./opening/store.js";
 
 /** Opens an agent whose store is in a Durable Object's storage. The names of its databases begin with `prefix`. */
-export function openInObject(
+export async function openInObject(
   storage: ObjectStorage,
   options: OpenOptions,
   onError: (error: Error) => void,
   prefix: string,
 ): Promise<Endpoint> {
+  refuseOlderTables(storage);
   const own = { sleeps: true, [HOST]: objectHost(storage, onError, prefix) };
   return Endpoint.open({ ...options, ...own });
 }

@@ -25,6 +25,21 @@ const DELETED_AT_ONCE = 2_000;
 
 const layoutKey = (name: string): string => `conclave.database.${name}`;
 
+/**
+ * This release has no table whose name begins with `conclave_`. It could neither read such a table, nor erase a user from it.
+ *
+ * @throws `pre-reset`
+ */
+export function refuseOlderTables({ sql }: ObjectStorage): void {
+  const statement = "SELECT name FROM sqlite_master WHERE type = 'table' AND name GLOB 'conclave_*' LIMIT 1";
+  const [table] = typed(() => sql.exec(statement).toArray());
+  if (table === undefined) return;
+  throw new ConclaveError(
+    "pre-reset",
+    `this object is from version 0.5.0 or earlier, and can no longer be read: it has the table ${table["name"]}. Use the build that wrote it, or a new object`,
+  );
+}
+
 export class ObjectDatabase implements Database {
   readonly version: number;
   readonly tables: readonly string[];
