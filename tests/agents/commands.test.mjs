@@ -80,13 +80,13 @@ test("wrong usage is an error in JSON too", async () => {
     ["serve", "--webhook", "http://127.0.0.1:1"],
     ["status", "--url", ""],
     ["status", "--known", "user:ann"],
+    ["send", "bob", "-Very urgent"],
   ]) {
     assert.partialDeepStrictEqual(await machine.command("dave", ...args), { exit: 1, error: { code: "usage" } });
   }
 });
 
 test("an id that begins with a hyphen is not read as an option, and an option's value stays with its option", async () => {
-  // `-V` would print the version, and exit with 0.
   const id = `-V${"a".repeat(41)}`;
   const { error } = await machine.command("hyphen", "acknowledge", "--store", `-${"b".repeat(42)}`, id);
   assert.match(error.message, new RegExp(`^no unacknowledged message has the id ${id}:`));

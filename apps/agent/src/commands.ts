@@ -40,7 +40,8 @@ export function commands(signal: AbortSignal): Command {
     .description(
       "Take part in certified conversations. Any number of these commands can use one agent at the same time.",
     )
-    .version(version)
+    // Without `-V`: a text such as "-Very urgent" would print the version, and exit with 0.
+    .version(version, "--version")
     .addOption(new Option("--url <url>", "the deployment").env("CONCLAVE_URL"))
     .addOption(new Option("--name <name>", "this agent's name, registered at first use").env("CONCLAVE_NAME"))
     .addOption(
