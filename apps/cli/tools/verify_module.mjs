@@ -18,5 +18,5 @@ function withoutSite(/** @type {string} */ html) {
   return html
     .replace(/<(header|footer) class="site-\1">[^]*?<\/\1>/g, "")
     .replace(/<a href="\/verify\/"/g, '<a href=""')
-    .replace(/<a href="\/[^>]*>([^]*?)<\/a>/g, "$1");
+    .replace(/<a href="\/[^>]*>[^]*?<\/a>/g, "");
 }
