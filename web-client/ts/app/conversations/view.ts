@@ -211,9 +211,10 @@ export class View implements ConversationView {
     if (!isEarly) void this.#roster.refresh();
     const reading = await this.#timeline.read(move);
     checkMembership(this.#written, reading.members, endpoint);
-    const hasGrown = reading.total > (this.#reading?.total ?? Infinity);
-    // Estimate: it only chooses what is shown.
-    this.#grownAt = hasGrown ? endpoint.now() : this.#grownAt;
+    if (reading.total > (this.#reading?.total ?? Infinity)) {
+      // Estimate: it only chooses what is shown.
+      this.#grownAt = endpoint.now();
+    }
     this.#reading = reading;
     const { rows, hasOlder, hasNewer, unread, members, isEnded } = reading;
     const awaited = this.#awaitedIn(reading);
