@@ -54,6 +54,10 @@ impl Workspace {
         command
             .current_dir(self.root())
             .env("CARGO_TARGET_DIR", self.target());
+        if cfg!(target_os = "linux") && env::var_os("MALLOC_CONF").is_none() {
+            // With huge pages, rustc's allocator causes less than half the page faults (decision 0044).
+            command.env("MALLOC_CONF", "thp:always,metadata_thp:always");
+        }
         if !self.is_incremental {
             command.env("CARGO_PROFILE_DEV_INCREMENTAL", "false");
         }
