@@ -179,12 +179,7 @@ test("a device that dropped out is active again when it is opened", async () => 
   assert.equal((await deviceOf(shop, first.address)).state, "idle");
   assert.equal((await listDevices(shop, "user:jon")).filter(({ state }) => state === "active").length, 5);
   await using _again = await device("jon", 0);
-  await until(
-    "the report",
-    async () => (await deviceOf(shop, first.address, NOW)).state === "active",
-    undefined,
-    200,
-  );
+  await until("the report", async () => (await deviceOf(shop, first.address, NOW)).state === "active", undefined, 200);
 });
 
 test("a new device needs only the login, is known like the old one, causes no `key-change` and gets no old post", async () => {

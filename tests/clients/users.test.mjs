@@ -124,7 +124,8 @@ test("a sixth device makes the first idle until it is opened, and the rate count
   while (devices.length < DEVICES_AN_HOUR) devices.push(await newDevice("frank"));
   const [first, second] = devices;
   assert.deepEqual(statesOf(await lookUp("userId", "frank")).at(-1), [first.name, IDLE]);
-  const states = statesOf(await registry.reportOpened({}, await as("frank", first)));
+  await registry.reportOpened({}, await as("frank", first));
+  const states = statesOf(await lookUp("userId", "frank"));
   assert.deepEqual(states[0], [first.name, ACTIVE]);
   assert.deepEqual(states.at(-1), [second.name, IDLE]);
 

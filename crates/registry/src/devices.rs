@@ -65,7 +65,7 @@ impl<S: Sql> Registry<S> {
     }
 
     /// Makes the sender the device that its user opened last. A retired device stays as it is.
-    pub(crate) fn report_opened(&self, sender: &Sender, now_ns: u64) -> Result<User, Status> {
+    pub(crate) fn report_opened(&self, sender: &Sender, now_ns: u64) -> Result<(), Status> {
         let (agent, user) = (sender.require_agent()?, sender.require_user()?);
         let (name, now_ms) = (device_name(agent), milliseconds(now_ns));
         self.write(|| {
@@ -88,8 +88,7 @@ impl<S: Sql> Registry<S> {
                 )?;
             }
             Ok(())
-        })?;
-        self.lookup_user(&UserKey::Device(name), Some(user), now_ns)
+        })
     }
 
     /// Retires the device `name` for ever. Returns `false` if it was retired already. With an `owner`, only that user's

@@ -21,20 +21,10 @@ impl<S: Sql> Registry<S> {
             LookupKey::AgentId(id) => ("agent_id", Value::from(id.as_bytes().as_slice())),
             LookupKey::AgentName(name) => ("agent_name", Value::from(name.as_str())),
         };
-        let statement = format!(
-            "SELECT card, agent_id, agent_name FROM agent WHERE {column} = ? AND agent_name NOT IN suspension"
-        );
-        let Some(row) = self.sql.query(&statement, &[value])?.pop() else {
-            return Ok(LookupResponse::default());
-        };
-        let agent = AgentId::from_bytes(row.array(1)?);
-        let name = row
-            .text(2)?
-            .parse()
-            .map_err(|_| Failure(Status::internal("a stored name is damaged")))?;
+        let statement = format!("SELECT card FROM agent WHERE {column} = ? AND agent_name NOT IN suspension");
+        let row = self.sql.query(&statement, &[value])?.pop();
         Ok(LookupResponse {
-            agent_card: Some(row.blob(0)?),
-            is_suspended: self.is_agent_suspended(agent, &name, self.owner_of(&name)?.as_ref())?,
+            agent_card: row.map(|row| row.blob(0)).transpose()?,
         })
     }
 

@@ -45,7 +45,7 @@ use conclave_grpc_web::Status;
 use conclave_proto::{
     Rpc,
     conclave::registry::v1::{
-        GetSignerResponse, RegisterResponse, RetireDeviceResponse,
+        GetSignerResponse, RegisterResponse, ReportOpenedResponse, RetireDeviceResponse,
         registry_service::{
             GetSigner, List, Lookup, LookupUser, Register, ReportOpened, RetireDevice, Timestamp,
         },
@@ -192,7 +192,8 @@ impl<S: Sql> Registry<S> {
             Ok(user.encode_to_vec())
         } else if path == ReportOpened::PATH {
             let (_, sender) = request::user_call::<ReportOpened>(request)?;
-            Ok(self.report_opened(&sender, now_ns)?.encode_to_vec())
+            self.report_opened(&sender, now_ns)?;
+            Ok(ReportOpenedResponse {}.encode_to_vec())
         } else if path == RetireDevice::PATH {
             let (request, sender) = request::user_call::<RetireDevice>(request)?;
             let name = request::field("agent_name", &request.agent_name)?;

@@ -1,7 +1,7 @@
 //! Signs a caller's hash together with the Registry's clock, and with the state of each agent that the caller names.
 //!
-//! A card never expires, so only this can tell the reader of a file that a signer was retired. A state has no more than
-//! `Lookup` and `LookupUser` tell any caller. Nothing is stored. The Worker limits the rate.
+//! A card never expires, so only this can tell the reader of a file that a signer was retired. A state names no user and
+//! no reason. Nothing is stored. The Worker limits the rate.
 
 use std::collections::BTreeSet;
 
@@ -10,12 +10,7 @@ use conclave_grpc_web::Status;
 use conclave_proto::conclave::registry::v1::{TimestampRequest, TimestampResponse};
 use conclave_sql::Sql;
 
-use crate::{
-    Registry,
-    failure::Failure,
-    request::{self, LookupKey},
-    seconds,
-};
+use crate::{Registry, failure::Failure, request, seconds};
 
 /// The most agents in one timestamp: the members of the largest conversation.
 pub const TIMESTAMP_AGENTS_MAX: usize = 32;
@@ -90,12 +85,22 @@ impl<S: Sql> Registry<S> {
         if let Some(retired_ms) = device.and_then(|device| device.retired_ms) {
             return Ok(AgentState::Retired(time_of(retired_ms / 1_000).map_err(Failure)?));
         }
-        let found = self.lookup(&LookupKey::AgentId(agent))?;
-        Ok(match found.agent_card {
-            None => AgentState::Unknown,
-            Some(_) if found.is_suspended => AgentState::Suspended,
-            Some(_) => AgentState::Active,
-        })
+        let statement = "SELECT agent_name FROM agent WHERE agent_id = ? AND agent_name NOT IN suspension";
+        let Some(row) = self
+            .sql
+            .query(statement, &[agent.as_bytes().as_slice().into()])?
+            .pop()
+        else {
+            return Ok(AgentState::Unknown);
+        };
+        let name = row
+            .text(0)?
+            .parse()
+            .map_err(|_| Failure(Status::internal("a stored name is damaged")))?;
+        if self.is_agent_suspended(agent, &name, self.owner_of(&name)?.as_ref())? {
+            return Ok(AgentState::Suspended);
+        }
+        Ok(AgentState::Active)
     }
 }
 

@@ -123,12 +123,9 @@ pub mod lookup_request {
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct LookupResponse {
-    /// JCS of the encoded AgentCard; absent when there is none.
+    /// JCS of the encoded AgentCard; absent when there is none, or its name is suspended.
     #[prost(bytes = "bytes", optional, tag = "1")]
     pub agent_card: ::core::option::Option<::prost::bytes::Bytes>,
-    /// Whether the card's agent, or its user, is suspended as a caller. A suspended name has no card.
-    #[prost(bool, tag = "2")]
-    pub is_suspended: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ListRequest {
@@ -274,6 +271,9 @@ pub mod device {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ReportOpenedRequest {
 }
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ReportOpenedResponse {
+}
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RetireDeviceRequest {
     #[prost(string, tag = "1")]
@@ -357,7 +357,7 @@ pub mod registry_service {
         const PATH: &'static str = "/conclave.registry.v1.RegistryService/ReportOpened";
         const KIND: crate::RpcKind = crate::RpcKind::Unary;
         type Request = super::ReportOpenedRequest;
-        type Response = super::User;
+        type Response = super::ReportOpenedResponse;
     }
     /// `/conclave.registry.v1.RegistryService/RetireDevice`
     #[derive(Clone, Copy, Debug)]

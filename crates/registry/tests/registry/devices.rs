@@ -90,18 +90,17 @@ pub(crate) fn look_up(registry: &TestRegistry, by: By, seconds: u64) -> User {
     .unwrap()
 }
 
+/// Reports that a device is open, and returns the list that its user then sees.
 pub(crate) fn open(
     registry: &TestRegistry,
     user: &str,
     device: &AgentCard,
     seconds: u64,
 ) -> Result<User, Code> {
-    call_as::<ReportOpened>(
-        registry,
-        (Some(user), Some(device)),
-        &ReportOpenedRequest {},
-        seconds,
-    )
+    let sender = (Some(user), Some(device));
+    call_as::<ReportOpened>(registry, sender, &ReportOpenedRequest {}, seconds)?;
+    let by = Some(By::AgentId(device.agent_id().to_string()));
+    call_as::<LookupUser>(registry, (Some(user), None), &LookupUserRequest { by }, seconds)
 }
 
 pub(crate) fn retire(

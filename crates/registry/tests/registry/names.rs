@@ -104,22 +104,6 @@ fn only_the_configured_claim_with_the_exact_name_registers() {
 }
 
 #[test]
-fn a_lookup_says_whether_the_agent_is_suspended_as_a_caller() {
-    let registry = registry();
-    let alice = registered(&registry, 1, "alice");
-    let request = LookupRequest {
-        by: Some(By::AgentName("alice".to_owned())),
-    };
-    let is_suspended = || call::<Lookup>(&registry, &request).unwrap().is_suspended;
-    for caller in ["program:alice", &format!("agent:{}", alice.agent_id())] {
-        registry.suspend_caller(&caller.parse().unwrap()).unwrap();
-        assert!(is_suspended(), "{caller}");
-        registry.resume_caller(&caller.parse().unwrap()).unwrap();
-        assert!(!is_suspended(), "{caller}");
-    }
-}
-
-#[test]
 fn a_suspended_name_is_hidden_and_listed_for_the_worker_until_it_is_resumed() {
     let registry = registry();
     let alice = registered(&registry, 1, "alice");

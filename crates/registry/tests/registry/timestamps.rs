@@ -39,6 +39,11 @@ fn a_timestamp_signs_the_state_of_each_named_agent_once_and_in_order() {
     registry
         .suspend_caller(&CallerId::agent(barred.agent_id()))
         .unwrap();
+    let by_name = registered(&registry, 7, "by-name");
+    registry
+        .suspend_caller(&CallerId::program(by_name.agent_name()))
+        .unwrap();
+    let suspended = r#"{"since":null,"state":"suspended"}"#;
     let retired = r#"{"since":"2026-10-21T12:00:00Z","state":"retired"}"#;
     let active = r#"{"since":null,"state":"active"}"#;
     let unknown = r#"{"since":null,"state":"unknown"}"#;
@@ -47,7 +52,8 @@ fn a_timestamp_signs_the_state_of_each_named_agent_once_and_in_order() {
         (phone.agent_id(), active),
         (erased.agent_id(), retired),
         (shop.agent_id(), active),
-        (barred.agent_id(), r#"{"since":null,"state":"suspended"}"#),
+        (barred.agent_id(), suspended),
+        (by_name.agent_id(), suspended),
         // A lookup does not tell these two apart either.
         (stolen.agent_id(), unknown),
         (AgentId::from_bytes([7; 16]), unknown),
