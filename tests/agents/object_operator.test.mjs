@@ -96,6 +96,12 @@ describe("the operator of an agent", { timeout: 16 * SOON_MS }, () => {
     await talk(t, "kim@example.org", "agent:desk", "she has returned");
   });
 
+  test("a device whose name is suspended has no card, and its conversation is still erased", async (t) => {
+    await operate(objects.url, "suspend-name", await talk(t, "mia", "agent:desk", "her abuse"));
+    await operate(objects.url, "erase-user", "mia");
+    assert.deepEqual(await areStored(["her abuse"]), [false]);
+  });
+
   test("a successor answers, and its predecessor's store goes with an erased user, but not with a mistyped id", async (t) => {
     await talk(t, "gus", "agent:desk", "an old secret");
     await desk("deploy", { name: "desk-2", formerly: ["desk"] });

@@ -156,7 +156,7 @@ describe("erase-user", () => {
 
     /** Forgets one conversation in each call. */
     #erase({ devices }) {
-      if (devices.length > 1_000) throw new Failure("too-large");
+      if (devices.length > 32) throw new Failure("too-large");
       const isDone = !devices.some((device) => this.conversations.delete(device));
       return { isDone, conversations: Number(!isDone) };
     }

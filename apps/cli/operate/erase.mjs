@@ -10,11 +10,11 @@ import { Failure, messageOf } from "../shared/failure.mjs";
 import { progress, quoted } from "../shared/terminal.mjs";
 import { requireUnhashed } from "./registry.mjs";
 
-/** A user can register any number of devices, and the agent looks up each one that a call lists. */
+/** A user can register any number of devices, and the agent takes this many in one call. */
 const DEVICES_AT_ONCE = 32;
 
 const LEFT =
-  "Not erased: your agent's groups and cached files, your app's own rows and logs, other agents, other people's devices, the user's own devices, and older backups.";
+  "Not erased: your agent's groups and cached files, encrypted messages and files until they expire, your app's own rows and logs, other agents, other people's devices, the user's own devices, and older backups.";
 
 /** The command `erase-user`. */
 export async function eraseUser(/** @type {Context} */ { deployment, agent, argument: id, backendOnly, confirm }) {

@@ -190,10 +190,10 @@ export class Engine {
     await promise.finally(this.world.time.after(FIRST_POST_MS, () => reject(noAnswer())));
   }
 
-  forget(peer) {
-    const side = this.sides.get(peer);
+  forget(peer, bars) {
+    const side = bars && !this.forgotten.has(peer) ? this.sideAt(peer) : this.sides.get(peer);
     this.#pinned.delete(peer);
-    if (side === undefined || (side.phase === "unknown" && !this.contacts.choices.has(peer))) return;
+    if (side === undefined || (!bars && side.phase === "unknown" && !this.contacts.choices.has(peer))) return;
     side.phase = "forgotten";
     this.sides.delete(peer);
     this.forgotten.add(peer);
@@ -279,7 +279,7 @@ export const OPERATIONS = {
     if (!engine.inbox.delete(id)) throw new ConclaveError("not-found", "there is no such delivery");
     engine.emit({ kind: "acknowledgment", id });
   },
-  forget: (engine, agent) => engine.forget(agent),
+  forget: (engine, agent, bars) => engine.forget(agent, bars),
   arrivals: (_engine, _address, hashes) => hashes.map(() => 0),
   readValue: ({ database }, key) => readValue(database, key),
   listValues: ({ database }, ...page) => listValues(database, ...page),

@@ -15,7 +15,7 @@ use conclave_conversation::engine::{
 };
 use conclave_conversation::store::Read;
 use conclave_conversation::values::{ConversationId, DeliveryToken, PostId};
-use conclave_crypto::{AgentId, AgentName};
+use conclave_crypto::{AgentCard, AgentId, AgentName};
 use futures_channel::{mpsc, oneshot};
 use futures_util::StreamExt as _;
 use gloo_timers::callback::Timeout;
@@ -59,7 +59,7 @@ pub(super) enum Message {
     /// The host decides about an agent or an invitation. It is answered when that is stored.
     Choose(Box<Choice>, oneshot::Sender<Result<(), Failure>>),
     /// The host deletes a direct conversation. It is answered when all rows are gone.
-    Forget(AgentName, oneshot::Sender<()>),
+    Forget(AgentName, Option<Box<AgentCard>>, oneshot::Sender<()>),
     /// The host sends a post.
     Send(SendRequest, PendingSend),
     /// The host accepted a delivery.
@@ -266,7 +266,7 @@ impl Driver {
                 self.batch.hurry();
                 self.handle(Input::Choice(choice));
             }
-            Message::Forget(name, answer) => self.forget(name, answer),
+            Message::Forget(name, card, answer) => self.forget(name, card, answer),
             Message::Send(request, send) => {
                 self.pending.sends.insert(request.request_id, send);
                 self.handle(Input::Send(Box::new(request)));

@@ -4,7 +4,7 @@ use conclave_conversation::address::{Destination, agent_address};
 use conclave_conversation::engine::{Input, SendError};
 use conclave_conversation::store::Transition;
 use conclave_conversation::values::ConversationId;
-use conclave_crypto::AgentName;
+use conclave_crypto::{AgentCard, AgentName};
 use futures_channel::oneshot;
 use wasm_bindgen::prelude::*;
 
@@ -19,7 +19,8 @@ use crate::platform::reply;
 #[wasm_bindgen]
 impl Handle {
     /// Forgets the direct conversation with the agent at `address`, and its card. Returns when all its rows are deleted.
-    pub async fn forget(&self, address: String) -> Result<(), Failure> {
+    /// If it `bars` the agent, a conversation that has not begun gets a tombstone too. That may need a lookup.
+    pub async fn forget(&self, address: String, bars: bool) -> Result<(), Failure> {
         let destination =
             Destination::parse(&address, self.card.agent_name()).map_err(|error| address_failure(&error))?;
         let [name] = destination.others() else {
@@ -28,10 +29,16 @@ impl Handle {
                 "an agent's address is `agent:NAME`",
             ));
         };
+        let card = if bars {
+            self.look_up(&destination).await?.card_named(name).cloned()
+        } else {
+            None
+        };
         // First: the engine resumes its own work after a crash, but not this.
         self.registry.unpin(name).await?;
         let (answer, deleted) = oneshot::channel();
-        self.inbox.send(Message::Forget(name.clone(), answer));
+        self.inbox
+            .send(Message::Forget(name.clone(), card.map(Box::new), answer));
         deleted.await.map_err(|_| self.ended())
     }
 }
@@ -63,9 +70,14 @@ impl Handle {
 
 impl Driver {
     /// Call it with an empty batch: the effects of an earlier step may need the conversation.
-    pub(super) fn forget(&mut self, name: AgentName, answer: oneshot::Sender<()>) {
+    pub(super) fn forget(
+        &mut self,
+        name: AgentName,
+        card: Option<Box<AgentCard>>,
+        answer: oneshot::Sender<()>,
+    ) {
         let address = agent_address(&name);
-        let step = self.step(Input::Forget(name));
+        let step = self.step(Input::Forget(name, card));
         for transition in &step.transitions {
             if let Transition::ForgetConversation(forget) = transition {
                 self.progress.forget(&forget.conversation_id);

@@ -234,8 +234,17 @@ export abstract class EndpointBase {
    *
    * @throws {@link ConclaveError} for an invalid address, or if the endpoint is closed.
    */
-  async forget(agent: AgentAddress): Promise<void> {
-    await this.#client.call("forget", [String(agent)]);
+  forget(agent: AgentAddress): Promise<void> {
+    return this.#forget(agent, { bars: false });
+  }
+
+  /** @internal Like `forget`, but also bars a conversation that has not begun. That needs the agent's card, and so may need the Registry. */
+  forgetAndBar(agent: AgentAddress): Promise<void> {
+    return this.#forget(agent, { bars: true });
+  }
+
+  async #forget(agent: AgentAddress, { bars }: { readonly bars: boolean }): Promise<void> {
+    await this.#client.call("forget", [String(agent), bars]);
     for (const key of [seenKey(agent), latestKey(agent)]) await this.values.delete(key);
   }
 

@@ -57,7 +57,7 @@ impl Touched {
             )
             | Input::Newest(_)
             | Input::Choice(_)
-            | Input::Forget(_)
+            | Input::Forget(..)
             | Input::Cache(_)
             | Input::AskForHeads { .. }
             | Input::Acknowledge { .. }
@@ -142,7 +142,7 @@ impl Engine {
                 }
             }
             Input::Choice(choice) => self.choose(*choice, builder),
-            Input::Forget(name) => self.forget(&name, builder),
+            Input::Forget(name, card) => self.forget(&name, card.as_deref(), builder),
             Input::Send(request) => self.send(*request, builder),
             Input::Acknowledge { delivery_token } => {
                 // The load finds out whether the conversation is still due.

@@ -24,7 +24,7 @@ fn in_both_engines(users: &[&str], test: impl Fn(World)) {
 
 fn forget(world: &mut World, member: usize) {
     let name = world.members[member].agent.card.agent_name().clone();
-    world.handle(0, Input::Forget(name));
+    world.handle(0, Input::Forget(name, None));
 }
 
 /// The tables whose keys or rows name member 1, its user or its conversation.
@@ -138,6 +138,26 @@ fn forgetting_again_or_without_a_conversation_writes_nothing() {
         assert_eq!(world.members[0].store.snapshot(), before);
         assert!(world.post(2, &world.membership(&[0, 2]), "hello"));
     });
+}
+
+#[test]
+fn with_its_card_an_agent_is_barred_before_its_first_post_and_its_user_is_not() {
+    for restarts in [false, true] {
+        in_both_engines(&["owner", "eve", "eve"], |mut world| {
+            let card = world.members[1].agent.card.clone();
+            let input = Input::Forget(card.agent_name().clone(), Some(Box::new(card)));
+            world.handle(0, input.clone());
+            if restarts {
+                world.restart(0);
+            }
+            assert!(!world.post(1, &world.membership(&[0, 1]), "a first post"));
+            assert!(world.members[0].ignored.contains(&Ignored::Forgotten));
+            world.handle(0, input);
+            assert_eq!(traces(&world), [Table::Tombstones]);
+            assert!(world.post(2, &world.membership(&[0, 2]), "from another device"));
+            assert_eq!(verify(&world, &world.members[0].store.snapshot()), Ok(()));
+        });
+    }
 }
 
 #[test]

@@ -38,7 +38,7 @@ export async function eraseUser(storage: ObjectStorage, agent: OpenAgent, erasur
 
 /** Needs no network. The last call also deletes her list of devices. */
 async function forgetConversations(agent: OpenAgent, { user, devices: listed }: Erasure): Promise<Erased> {
-  const { directory } = agent.parts;
+  const { endpoint, directory } = agent.parts;
   const stored = (await directory.stored(user))?.map((device) => device.agent) ?? [];
   // A restored Registry lacks the devices that are younger than its backup, and so does a list that was stored since.
   const devices = [...new Set([...listed, ...stored, ...(await directory.storedDevicesOf(user))])];
@@ -49,33 +49,32 @@ async function forgetConversations(agent: OpenAgent, { user, devices: listed }: 
     const owner = await directory.storedUserOf(device);
     if (owner !== undefined && owner !== user) continue;
     if (conversations === AT_ONCE) return { isDone: false, conversations };
-    await forgetDevice(agent, device);
+    await endpoint.forget(device);
+    await forgetValues(agent, device);
     if (owner !== undefined) conversations += 1;
   }
   await directory.forgetUser(user);
   return { isDone: true, conversations };
 }
 
-/**
- * A device's first post may still wait at the backend, and `forget` bars only an agent that the store has met. So this meets each
- * listed device by blocking it, and forgets it again. That takes one lookup for each.
- */
+/** A device's first post may still wait at the backend. To bar it takes one lookup for each listed device. */
 async function barFirstPosts(agent: OpenAgent, { user, devices }: Erasure): Promise<void> {
   const { endpoint, directory } = agent.parts;
   for (const device of devices) {
-    try {
-      if (!(await directory.isDeviceOf(user, device))) continue;
-      await endpoint.block(device);
-    } catch (thrown) {
-      // It is barred already, or the Registry gives out no card for it.
-      if (!hasCode(thrown, "forgotten", "unknown-agent")) throw thrown;
-    }
-    await forgetDevice(agent, device);
+    const isHers = await directory.isDeviceOf(user, device).catch((thrown: unknown) => {
+      // The Registry gives out no card of a suspended name.
+      if (!hasCode(thrown, "unknown-agent")) throw thrown;
+      endpoint.log.warn("an erased device has no card, so a first post of it can still arrive", { device });
+      return false;
+    });
+    if (!isHers) continue;
+    await endpoint.forgetAndBar(device);
+    await forgetValues(agent, device);
   }
 }
 
-async function forgetDevice({ parts, budget }: OpenAgent, device: AgentAddress): Promise<void> {
-  await parts.endpoint.forget(device);
+/** Deletes what the agent has noted about a device outside their conversation. */
+async function forgetValues({ parts, budget }: OpenAgent, device: AgentAddress): Promise<void> {
   await forgetCounted(parts.endpoint, device);
   // A reply is charged to the device itself if the Registry has not named its user.
   budget.forget(device);

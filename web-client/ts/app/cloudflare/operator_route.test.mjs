@@ -92,6 +92,8 @@ test("a body that does not name exactly one user and her devices is refused", as
     await assertRefused(400, "invalid-options", { body });
   for (const user of [undefined, 7, "ann", "agent:ann", "user:", "user:\ud800"])
     await assertRefused(400, "invalid-address", { body: JSON.stringify({ user }) });
+  const tooMany = { ...ERASURE, devices: Array(33).fill(ERASURE.devices[0]) };
+  await assertRefused(400, "invalid-options", { body: JSON.stringify(tooMany) });
   for (const devices of ['"all"', '["agent:till"]', "[".repeat(60_000) + "]".repeat(60_000)])
     await assertRefused(400, "invalid-address", { body: `{"user":"user:ann","devices":${devices}}` });
 });

@@ -181,8 +181,8 @@ export const OPERATIONS = {
     await handle.choose(chosen, address);
     events.changed({ kind: "contacts" });
   }),
-  forget: operation([String], async ({ handle, events }, address) => {
-    await handle.forget(address);
+  forget: operation([String, flag], async ({ handle, events }, address, bars) => {
+    await handle.forget(address, bars);
     await deleteArrivals(handle.database(), address);
     events.changed({ kind: "contacts" });
   }),

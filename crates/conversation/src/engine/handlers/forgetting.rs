@@ -1,6 +1,6 @@
 //! Deletes a direct conversation for ever, and keeps it from beginning again (decision 0082). Start at `forget`.
 
-use conclave_crypto::AgentName;
+use conclave_crypto::{AgentCard, AgentName};
 
 use crate::address::agent_address;
 use crate::engine::Engine;
@@ -10,8 +10,14 @@ use crate::store::rows::Index;
 use crate::values::ConversationId;
 
 impl Engine {
-    /// Forgets the direct conversation, pending invitation or contact with the agent of this name, if there is one.
-    pub(crate) fn forget(&mut self, name: &AgentName, builder: &mut StepBuilder<'_>) {
+    /// Forgets the direct conversation, pending invitation or contact with the agent of this name, if there is one. With the
+    /// agent's `card`, it leaves a tombstone even if there is none.
+    pub(crate) fn forget(
+        &mut self,
+        name: &AgentName,
+        card: Option<&AgentCard>,
+        builder: &mut StepBuilder<'_>,
+    ) {
         let local_id = self.shared.local_id();
         let has_name = |entry: &&Watched| {
             entry
@@ -23,6 +29,12 @@ impl Engine {
         ids.extend(unloaded.iter().map(|row| row.conversation_id));
         for id in ids {
             let forgotten = self.forget_entry(id, builder);
+            self.stop_on_error(forgotten);
+        }
+        if let Some(direct) = card.and_then(|card| self.shared.local().direct_with(card))
+            && self.may_have_entry(direct.conversation_id())
+        {
+            let forgotten = self.forget_entry(*direct.conversation_id(), builder);
             self.stop_on_error(forgotten);
         }
     }

@@ -174,9 +174,9 @@ pub enum Input {
     },
     /// The owner decides about a conversation or an agent.
     Choice(Box<Choice>),
-    /// The owner deletes the direct conversation with this agent for ever, with its choice about the agent. Without a
-    /// conversation, an invitation or a choice, nothing happens. See [`Engine::is_deleting`](crate::engine::Engine::is_deleting).
-    Forget(AgentName),
+    /// The owner deletes the direct conversation with this agent for ever, with its choice about the agent. A conversation that
+    /// the engine does not know is barred only if the agent's card is given. See [`Engine::is_deleting`](crate::engine::Engine::is_deleting).
+    Forget(AgentName, Option<Box<AgentCard>>),
     /// The host sends a post.
     Send(Box<SendRequest>),
     /// The host accepted a delivery.

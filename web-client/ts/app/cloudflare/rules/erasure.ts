@@ -5,10 +5,13 @@ import { isObject } from "../../../rules/content/json.js";
 import { ConclaveError, invalidOptions } from "../../../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../../../rules/types.js";
 
+/** The agent looks up each listed device, and a call has limited time. */
+const DEVICES_MAX = 32;
+
 /** What the operator wants erased. */
 export interface Erasure {
   readonly user: UserAddress;
-  /** The user's devices, as the Registry lists them. */
+  /** Up to 32 of the user's devices, as the Registry lists them. */
   readonly devices: readonly AgentAddress[];
 }
 
@@ -35,6 +38,7 @@ export function parseErasure(body: ArrayBuffer): Erasure {
   if (userId === undefined) throw new ConclaveError("invalid-address", "`user` is `user:ID`");
   if (!Array.isArray(devices) || !devices.every(isDevice))
     throw new ConclaveError("invalid-address", "`devices` is a list of addresses such as `agent:u-…`");
+  if (devices.length > DEVICES_MAX) throw invalidOptions(`one call takes at most ${DEVICES_MAX} \`devices\``);
   return { user: `user:${userId}`, devices };
 }
 
