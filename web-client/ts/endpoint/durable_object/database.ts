@@ -36,7 +36,7 @@ export function refuseOlderTables({ sql }: ObjectStorage): void {
   if (table === undefined) return;
   throw new ConclaveError(
     "pre-reset",
-    `this object is from version 0.5.0 or earlier, and can no longer be read: it has the table ${table["name"]}. Use the build that wrote it, or a new object`,
+    `the table ${table["name"]} is from version 0.5.0 or earlier, and can no longer be read: use the build that wrote it, or delete the object's storage. If the table is your app's own, rename it`,
   );
 }
 
