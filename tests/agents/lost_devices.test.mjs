@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { Deployment as Operated } from "../../apps/cli/operate/deployment.mjs";
-import { deviceOf, judgePost, listDevices } from "../../target/client-package/dist/app.js";
+import { addressWith, deviceOf, judgePost, listDevices } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { texts } from "../support/machine.mjs";
@@ -49,6 +49,7 @@ test("devices that are younger than a restored backup get posts again, whether t
   await shop.send(reopened.address, "after");
   await until("the post", async () => (await texts(reopened, shop.address)).includes("after"));
   assert.deepEqual(await usableDevices(careful, old.user, NOW), [old.address]);
+  assert.equal(await addressWith(careful, [old.user]), `group:careful,${old.name}`);
 });
 
 test("a lost device whose name was suspended meanwhile is not taken back, and logs why", async () => {
@@ -87,4 +88,5 @@ test("an erased user's device stays retired for itself and for its peers, also a
   await listDevices(acquainted, erased.user, NOW);
   assert.equal((await deviceOf(acquainted, erased.address, NOW)).state, "retired");
   assert.deepEqual(await usableDevices(acquainted, erased.user), [returned.address]);
+  assert.equal(await addressWith(acquainted, [erased.user]), `group:${acquainted.name},${returned.name}`);
 });

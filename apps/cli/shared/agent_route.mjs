@@ -62,7 +62,7 @@ export class AgentRoute {
   async exists() {
     try {
       await this.#call("erase");
-      // The route would not have answered that with a result.
+      // The route refuses a GET, so something else has answered.
       return false;
     } catch (error) {
       if (error instanceof MissingRoute) return false;

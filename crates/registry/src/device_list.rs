@@ -5,7 +5,7 @@ use conclave_proto::conclave::registry::v1::{Device, User, device::State};
 
 use crate::failure::Failure;
 
-/// How many devices of a user are active at once. A post to the user costs one post for each.
+/// How many devices of a user are active at once.
 pub const ACTIVE_DEVICES_MAX: usize = 5;
 
 /// How long a device stays active without being opened, in milliseconds: 30 days.

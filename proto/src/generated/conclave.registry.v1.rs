@@ -233,7 +233,7 @@ pub mod device {
     #[repr(i32)]
     pub enum State {
         Unspecified = 0,
-        /// One of the five that were opened last, within 30 days. New posts go to these.
+        /// One of the five that were opened last, within 30 days.
         Active = 1,
         /// Not active until it is opened again.
         Idle = 2,

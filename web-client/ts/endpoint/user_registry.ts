@@ -1,5 +1,5 @@
 /**
- * A user has several devices, each an agent of its own, and a post to the user must find them. The Registry, the deployment's directory of
+ * A user has several devices, each an agent of its own, and a conversation with the user must find one. The Registry, the deployment's directory of
  * names and keys, lists them. These are its calls about users.
  *
  * The lists are not signed, so `app/users/` compares them with each device's *card*: the Registry's signed record of its name and key.
@@ -21,7 +21,7 @@ function devicesIn({ devices }: User): ListedDevice[] {
     const name = nameOf(Device_State, state);
     return {
       agent: `agent:${agentName}` as const,
-      // A state of a later release must not make a device a receiver.
+      // A state of a later release is neither shown as active, nor a reason to drop posts.
       state: typeof name === "number" || name === "unspecified" ? "idle" : name,
       registeredAt: safeNumber(registeredMs),
       ...(openedMs > 0n && { openedAt: safeNumber(openedMs) }),

@@ -1,5 +1,5 @@
 /**
- * Only a user's active devices get posts: the five that were opened last, within 30 days. So a device tells the Registry every day
+ * A new conversation with a user goes to the device that she has opened last. So a device tells the Registry every day
  * that it is open. A report also brings back a device that a restored Registry has lost, because the call's signed token contains
  * the device's card, which is the Registry's own signed record of it.
  */
@@ -14,7 +14,7 @@ import { explain, unexpectedEnd } from "../transport/status.js";
 
 const REPORT_OPENED = rpcOf(RegistryService.method.reportOpened, () => undefined);
 
-/** The longest pause after a report that failed. Until one succeeds, a device that had dropped out gets no posts. */
+/** The longest pause after a report that failed. Until one succeeds, new conversations may go to another device. */
 const RETRY_MS_MAX = 60_000;
 
 export class OpenedReports {

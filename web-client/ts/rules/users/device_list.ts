@@ -9,8 +9,8 @@ export interface Device {
   readonly agent: AgentAddress;
   readonly user: UserAddress;
   /**
-   * - `active`: one of the five that were opened last, within 30 days. New posts go to these.
-   * - `idle`: it becomes active when it is opened again.
+   * - `active`: one of the five that were opened last, within 30 days.
+   * - `idle`: it can still take part, and becomes active when it is opened again.
    * - `suspended`: the app or the operator has suspended it or its user, and can lift that.
    * - `retired`: ended for good by its user or by the operator.
    */

@@ -548,7 +548,7 @@ export const Device_State = {
   UNSPECIFIED: 0,
 
   /**
-   * One of the five that were opened last, within 30 days. New posts go to these.
+   * One of the five that were opened last, within 30 days.
    *
    * @generated from enum value: STATE_ACTIVE = 1;
    */
