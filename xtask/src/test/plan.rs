@@ -24,24 +24,38 @@ const MAIN_PATHS: &[&str] = &[
     "agents/serve",
 ];
 
-/// The files of [`Queue::Waiting`].
+/// The files of [`Queue::Waiting`]. Together they should take about as long as the busy queue, or a core is partly idle at the end.
 const WAITING: &[&str] = &[
     "agents/agent_object",
     "agents/commands",
     "agents/conversations",
     "agents/examples",
+    "agents/object_delivery",
     "agents/object_wakes",
     "agents/serve",
     "agents/stored",
     "agents/users",
     "browser/service_worker",
+    "browser/store_faults",
+    "browser/strangers",
     "browser/tabs",
     "browser/transport",
+    "clients/backend_client_streams",
+    "clients/credentials",
+    "clients/wallets",
+    "platform/alarm",
+    "platform/archive",
     "platform/backup",
+    "platform/budgets",
     "platform/durability",
+    "platform/eviction",
+    "platform/gateway_attacks",
     "platform/history",
+    "platform/reshard",
+    "platform/slow_readers",
     "release/check",
     "release/dev",
+    "release/logins",
 ];
 
 /// The files of [`Queue::Background`].
@@ -70,7 +84,7 @@ enum Scope {
 pub(super) enum Queue {
     /// Files that keep a core busy. One runs for each core.
     Busy,
-    /// Long files that wait for timers, and use half a core or less. One runs for every two cores.
+    /// Long files that wait for timers, and use two thirds of a core or less. One runs for every two cores.
     Waiting,
     /// Files that only compute, and wait for nothing with a deadline. Each must give its work the lowest priority.
     Background,
