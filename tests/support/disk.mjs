@@ -16,9 +16,12 @@ function shardFiles(state) {
     .map((name) => path.join(folder, name));
 }
 
+/** A runtime locks a database while it creates or recovers it, and a killed one keeps its locks until it has ended. */
+const BUSY_TIMEOUT_MS = 30_000;
+
 /** @template T @param {string} file @param {boolean} readOnly @param {(database: DatabaseSync) => T} use */
 function withDatabase(file, readOnly, use) {
-  const database = new DatabaseSync(file, { readOnly });
+  const database = new DatabaseSync(file, { readOnly, timeout: BUSY_TIMEOUT_MS });
   try {
     return use(database);
   } finally {
