@@ -8,7 +8,7 @@ import { after, afterEach, before, test } from "node:test";
 import { FileCache } from "../../target/client-package/dist/endpoint/files/cache.js";
 import { Log } from "../../target/client-package/dist/rules/log/log.js";
 import { Endpoint, ConclaveError, readFiles, withContext } from "../../target/client-package/dist/node.js";
-import { memory } from "../../target/client-package/dist/endpoint/node/memory_host.js";
+import { memory } from "../../target/client-package/dist/hosts/node/memory_host.js";
 import { Deployment } from "../support/deployment.mjs";
 import { AGENT, Machine, RUNTIMES } from "../support/machine.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";

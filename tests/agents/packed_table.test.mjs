@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { DatabaseSync } from "node:sqlite";
 import { test } from "node:test";
-import { ObjectDatabase } from "../../target/client-package/dist/endpoint/durable_object/database.js";
+import { ObjectDatabase } from "../../target/client-package/dist/hosts/durable_object/database.js";
 import { chooseSeed, seededRandom } from "../support/random.mjs";
 
 const PACKED = "certified_records";

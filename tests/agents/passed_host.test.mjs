@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { after, before, test } from "node:test";
-import { HOST } from "../../target/client-package/dist/endpoint/host/select.js";
+import { HOST } from "../../target/client-package/dist/hosts/select.js";
 import { Endpoint } from "../../target/client-package/dist/index.js";
-import { memory } from "../../target/client-package/dist/endpoint/node/memory_host.js";
+import { memory } from "../../target/client-package/dist/hosts/node/memory_host.js";
 import { Deployment } from "../support/deployment.mjs";
 
 const MODULE = new URL("../../target/client-package/dist/conclave_web_client_bg.wasm", import.meta.url);

@@ -94,12 +94,9 @@ test("processes give way to a newer release and are told to restart", async (t) 
   const later = makeProject({ "member.mjs": fs.readFileSync(machine.file("member.mjs")) });
   t.after(later.remove);
   const protocol = fs
-    .readFileSync(path.join(root, "web-client/ts/endpoint/tabs/protocol.ts"), "utf8")
+    .readFileSync(path.join(root, "web-client/ts/tabs/protocol.ts"), "utf8")
     .replace(/PROTOCOL = \d+/, "PROTOCOL = 1000");
-  later.write(
-    "node_modules/@conclave/client/dist/endpoint/tabs/protocol.js",
-    transformSync(protocol, { loader: "ts" }).code,
-  );
+  later.write("node_modules/@conclave/client/dist/tabs/protocol.js", transformSync(protocol, { loader: "ts" }).code);
   const store = machine.file("fiona.db");
   const older = [await machine.member("fiona", { store }), await machine.member("fiona", { store })];
   const options = JSON.stringify({ url: machine.url, name: "fiona", store });

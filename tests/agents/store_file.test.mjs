@@ -6,11 +6,11 @@ import fs from "node:fs";
 import { DatabaseSync } from "node:sqlite";
 import { after, afterEach, before, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
-import { SqliteDatabase } from "../../target/client-package/dist/endpoint/node/database.js";
-import { inFile } from "../../target/client-package/dist/endpoint/node/medium.js";
-import { files } from "../../target/client-package/dist/endpoint/node/host.js";
+import { SqliteDatabase } from "../../target/client-package/dist/hosts/node/database.js";
+import { inFile } from "../../target/client-package/dist/hosts/node/medium.js";
+import { files } from "../../target/client-package/dist/hosts/node/host.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
-import { decodeKey, encodeKey } from "../../target/client-package/dist/endpoint/host/sql_keys.js";
+import { decodeKey, encodeKey } from "../../target/client-package/dist/hosts/sql_keys.js";
 import * as suite from "../../target/store-suite/index.js";
 import { launch } from "../support/browser.mjs";
 import { Machine, send, take, texts } from "../support/machine.mjs";
@@ -222,7 +222,7 @@ const canMount = spawnSync("unshare", ["-Urm", "mount", "-t", "tmpfs", "disk", "
 test("a file system that is really full gives `quota-exceeded` at a write and at an opening", {
   skip: !canMount && "no mount namespace",
 }, () => {
-  const folder = new URL("../../target/client-package/dist/endpoint/node/", import.meta.url);
+  const folder = new URL("../../target/client-package/dist/hosts/node/", import.meta.url);
   const script = `
     import fs from "node:fs";
     import { SqliteDatabase } from "${folder}database.js";

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import path from "node:path";
 import { after, before, test } from "node:test";
 import { Endpoint } from "../../target/client-package/dist/node.js";
-import { memory } from "../../target/client-package/dist/endpoint/node/memory_host.js";
-import { ANY, listValues, writeValue } from "../../target/client-package/dist/endpoint/owner/value_rows.js";
+import { memory } from "../../target/client-package/dist/hosts/node/memory_host.js";
+import { ANY, listValues, writeValue } from "../../target/client-package/dist/owner/value_rows.js";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { until } from "../support/until.mjs";
 

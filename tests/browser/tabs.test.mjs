@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { PROTOCOL } from "../../target/client-package/dist/endpoint/tabs/protocol.js";
+import { PROTOCOL } from "../../target/client-package/dist/tabs/protocol.js";
 import { programsOf } from "../support/programs.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { tabsOf } from "../support/tabs.mjs";

@@ -30,7 +30,7 @@ describe("in WebKit", () => {
   test("a database still answers after its worker has ended in the middle of two writes", async () => {
     const tab = await newTab();
     await tab.evaluate(async (rounds) => {
-      const host = `${location.origin}/node_modules/@conclave/client/dist/endpoint/host/indexed_db.js`;
+      const host = `${location.origin}/node_modules/@conclave/client/dist/hosts/browser/indexed_db.js`;
       const work = async ({ open }, name) => {
         const database = await open(name, 1, ["rows"], () => []);
         const repeat = async () => {

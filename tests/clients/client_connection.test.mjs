@@ -9,11 +9,11 @@ import { until } from "../support/until.mjs";
 import { decode, encode } from "../support/wire.mjs";
 
 const dist = new URL("../../target/client-package/dist/", import.meta.url);
-const { Connection } = await import(new URL("endpoint/transport/connection.js", dist));
-const { Subscription } = await import(new URL("endpoint/backend/subscription.js", dist));
-const { Interest } = await import(new URL("endpoint/backend/interest.js", dist));
+const { Connection } = await import(new URL("backend/transport/connection.js", dist));
+const { Subscription } = await import(new URL("backend/subscription.js", dist));
+const { Interest } = await import(new URL("backend/interest.js", dist));
 const { topics } = await import(new URL("backend.js", dist));
-const { CredentialSource } = await import(new URL("endpoint/transport/credential.js", dist));
+const { CredentialSource } = await import(new URL("backend/transport/credential.js", dist));
 
 const PATH = "/xmtp.backend.v1.SubscriptionService/Subscribe";
 const LONG_MS = 3_600_000;

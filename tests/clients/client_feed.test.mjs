@@ -9,9 +9,9 @@ import { until } from "../support/until.mjs";
 import { decode, encode } from "../support/wire.mjs";
 
 const dist = new URL("../../target/client-package/dist/", import.meta.url);
-const { Connection } = await import(new URL("endpoint/transport/connection.js", dist));
-const { Backlog } = await import(new URL("endpoint/owner/backlog.js", dist));
-const { Feed } = await import(new URL("endpoint/owner/feed.js", dist));
+const { Connection } = await import(new URL("backend/transport/connection.js", dist));
+const { Backlog } = await import(new URL("owner/backlog.js", dist));
+const { Feed } = await import(new URL("owner/feed.js", dist));
 
 const topic = groupTopic(groupId());
 const GRPC_WEB = { "content-type": "application/grpc-web+proto" };

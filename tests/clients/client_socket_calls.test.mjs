@@ -6,8 +6,8 @@ import { answered } from "../support/door.mjs";
 import { frame } from "../support/raw.mjs";
 
 const dist = new URL("../../target/client-package/dist/", import.meta.url);
-const { Connection } = await import(new URL("endpoint/transport/connection.js", dist));
-const { REOPEN } = await import(new URL("endpoint/transport/stream.js", dist));
+const { Connection } = await import(new URL("backend/transport/connection.js", dist));
+const { REOPEN } = await import(new URL("backend/transport/stream.js", dist));
 
 const settle = () => new Promise(setImmediate);
 const SUCCESS = [frame(Buffer.from("socket")), frame(Buffer.from("grpc-status:0\r\n"), 0x80)];

@@ -6,8 +6,8 @@ import { build } from "esbuild";
 import { ENTRY_POINTS } from "../../www/build/entry_points.mjs";
 import { makeProject } from "../support/project.mjs";
 
-/** Each is a folder in `dist/app/`. */
-const LAYERS = ["conversations", "react", "serve", "users"];
+/** Each is a folder in `dist/`. */
+const LAYERS = ["agents", "app", "conversations", "react", "users"];
 
 describe("the bundle of an app", () => {
   const project = makeProject();
@@ -25,7 +25,7 @@ describe("the bundle of an app", () => {
       write: false,
     });
     const files = Object.keys(metafile.inputs);
-    return LAYERS.filter((layer) => files.some((file) => file.includes(`/dist/app/${layer}/`)));
+    return LAYERS.filter((layer) => files.some((file) => file.includes(`/dist/${layer}/`)));
   }
 
   test("has none of the layers above Endpoint if the app imports only Endpoint, in the page or in its worker", async () => {

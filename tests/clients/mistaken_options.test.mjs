@@ -8,7 +8,7 @@ import { inspect } from "node:util";
 import * as app from "../../target/client-package/dist/app.js";
 import { Backend } from "../../target/client-package/dist/backend.js";
 import { Endpoint } from "../../target/client-package/dist/index.js";
-import { CredentialSource } from "../../target/client-package/dist/endpoint/transport/credential.js";
+import { CredentialSource } from "../../target/client-package/dist/backend/transport/credential.js";
 
 const DIST = new URL("../../target/client-package/dist/", import.meta.url);
 
@@ -76,16 +76,10 @@ test("every public function that takes options refuses unknown ones, before it d
   for (const [file, ...holders] of [
     ["endpoint/endpoint.d.ts", Endpoint, Endpoint.prototype],
     ["endpoint/endpoint_base.d.ts", Object.getPrototypeOf(Endpoint.prototype)],
-    ["endpoint/backend/backend.d.ts", Backend, Backend.prototype],
-    ["endpoint/verify.d.ts", await import(new URL("verify.js", DIST))],
-    ...[
-      "conversations/address_with",
-      "conversations/conversations",
-      "users/devices",
-      "retirement/retire_device",
-      "serve/serve",
-    ].map((name) => [`app/${name}.d.ts`, app]),
-    ["app/evidence/check.d.ts", await import(new URL("verify.js", DIST))],
+    ["backend/backend.d.ts", Backend, Backend.prototype],
+    ["evidence/verify.d.ts", await import(new URL("verify.js", DIST))],
+    ...["address_with", "conversations", "devices", "retire_device", "serve"].map((name) => [`app/${name}.d.ts`, app]),
+    ["evidence/check.d.ts", await import(new URL("verify.js", DIST))],
   ]) {
     for (const [name, position] of takingOptions(file)) {
       const run = holders.map((holder) => Object.hasOwn(holder, name) && holder[name]).find(Boolean);

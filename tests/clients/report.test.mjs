@@ -5,7 +5,7 @@ import fs from "node:fs";
 import { test } from "node:test";
 import { calculateJwkThumbprintUri } from "jose";
 import { checkExport, fingerprintOf, reportText } from "../../target/client-package/dist/verify.js";
-import { explain } from "../../target/client-package/dist/app/evidence/wording.js";
+import { explain } from "../../target/client-package/dist/evidence/wording.js";
 import { compare } from "../../www/verify/comparison.ts";
 
 const read = (file) => fs.readFileSync(new URL(`../../${file}`, import.meta.url), "utf8");

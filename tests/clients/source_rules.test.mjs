@@ -46,24 +46,24 @@ test("a caught error becomes text only through `describeError`, which finds its 
 const filesAboveWith = (pattern) => [
   ...new Set(
     placesWhere((text) => pattern.test(text))
-      .filter((place) => place.startsWith("web-client/ts/app/"))
+      .filter((place) => place.startsWith("web-client/ts/"))
       .map((place) => place.split(":")[0]),
   ),
 ];
 
 test("above the endpoint, only the `PostWriter` sends, so `settled` and a sign-out overlook no sender", () => {
-  assert.deepEqual(filesAboveWith(/endpoint\.(send|sendOnce)\(/), ["web-client/ts/app/posts/writer.ts"]);
+  assert.deepEqual(filesAboveWith(/endpoint\.(send|sendOnce)\(/), ["web-client/ts/endpoint/posts/writer.ts"]);
 });
 
 test("above the endpoint, only the `PostReader` reads the inbox", () => {
-  assert.deepEqual(filesAboveWith(/endpoint\.(inbox|messages)\(/), ["web-client/ts/app/posts/reader.ts"]);
+  assert.deepEqual(filesAboveWith(/endpoint\.(inbox|messages)\(/), ["web-client/ts/endpoint/posts/reader.ts"]);
 });
 
 test("only `useLive` subscribes a component to a live value, so every hook has the provider's error", () => {
   assert.deepEqual(filesAboveWith(/useSyncExternalStore\(/).sort(), [
     // A draft is not read from the store, so it cannot fail to load.
-    "web-client/ts/app/chat/use_draft.ts",
-    "web-client/ts/app/react/provider.ts",
-    "web-client/ts/app/react/use_live.ts",
+    "web-client/ts/react/chat/use_draft.ts",
+    "web-client/ts/react/provider.ts",
+    "web-client/ts/react/use_live.ts",
   ]);
 });

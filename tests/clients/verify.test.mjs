@@ -226,7 +226,7 @@ describe("the verifier in Node", () => {
   });
 
   test("the program of its documentation verifies a file with nothing but Node and no network", () => {
-    const source = fs.readFileSync(path.join(root, "web-client/ts/endpoint/verify.ts"), "utf8");
+    const source = fs.readFileSync(path.join(root, "web-client/ts/evidence/verify.ts"), "utf8");
     const [, example] = /@example In Node[^\n]*\n \* ```js\n(.*?) \* ```/s.exec(source);
     const program = example
       .replaceAll(/^ \* ?/gm, "")

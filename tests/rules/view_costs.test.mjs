@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { conversation, conversations } from "../../web-client/ts/app/conversations/conversations.ts";
+import { conversation, conversations } from "../../web-client/ts/app/conversations.ts";
 import { SEEN } from "../../web-client/ts/rules/view_keys.ts";
 import { SOON } from "../support/year/checkers.mjs";
 import { Engine } from "../support/year/engine.mjs";

@@ -1,9 +1,9 @@
 // The built `Backend` client, and conversions between its envelopes and those of the tests.
 
 /** @import { Envelope } from "./messages.js" */
-import { envelopeOf } from "../../target/client-package/dist/endpoint/backend/envelopes.js";
-import { ClientEnvelopeSchema } from "../../target/client-package/dist/endpoint/transport/protobuf.js";
-import { decode } from "../../target/client-package/dist/endpoint/transport/wire.js";
+import { envelopeOf } from "../../target/client-package/dist/backend/envelopes.js";
+import { ClientEnvelopeSchema } from "../../target/client-package/dist/backend/transport/protobuf.js";
+import { decode } from "../../target/client-package/dist/backend/transport/wire.js";
 import * as envelopes from "./envelopes.mjs";
 import { encode } from "./wire.mjs";
 

@@ -1,6 +1,6 @@
 //! The error type that is passed to JavaScript: a stable code, a message and a cause.
 //!
-//! `ts/endpoint/module/core_errors.ts` converts it to a typed error.
+//! `ts/wasm/core_errors.ts` converts it to a typed error.
 
 use serde::ser::{Serialize, SerializeStruct as _, Serializer};
 use wasm_bindgen::JsValue;
@@ -44,7 +44,7 @@ impl Failure {
     }
 }
 
-/// Writes the `CoreFailure` of `ts/endpoint/module/core_errors.ts`.
+/// Writes the `CoreFailure` of `ts/wasm/core_errors.ts`.
 impl Serialize for Failure {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut fields = serializer.serialize_struct("Failure", 3 + usize::from(self.source.is_some()))?;

@@ -11,7 +11,7 @@
 //! | `observer`, `events` | the events sent to JavaScript |
 //! | `platform` | the browser's clock, randomness and tasks |
 //!
-//! The rules of a conversation are in the engine. The wire protocol is in `ts/endpoint/transport`.
+//! The rules of a conversation are in the engine. The wire protocol is in `ts/backend/transport`.
 
 // No error is dropped in silence: report it, or name it as the reason of an `expect` attribute.
 #![warn(clippy::let_underscore_must_use)]

@@ -10,8 +10,8 @@ use crate::platform::to_js;
 
 #[wasm_bindgen]
 extern "C" {
-    /// `EventHub` in `ts/endpoint/owner/event_hub.ts`.
-    #[wasm_bindgen(typescript_type = "import('./endpoint/owner/event_hub.js').EventHub")]
+    /// `EventHub` in `ts/owner/event_hub.ts`.
+    #[wasm_bindgen(typescript_type = "import('./owner/event_hub.js').EventHub")]
     #[derive(Clone)]
     pub type Observer;
 

@@ -9,7 +9,7 @@ import path from "node:path";
 import { build } from "esbuild";
 
 const dist = path.resolve(process.argv[2]);
-const transport = path.join(dist, "endpoint/transport");
+const transport = path.join(dist, "backend/transport");
 
 /**
  * Returns a plugin that edits the scripts whose path matches.
@@ -35,7 +35,7 @@ const pureEnums = editing(/\/descriptor_pb\.js$/, (text) =>
 );
 
 await build({
-  entryPoints: ["endpoint/transport/protobuf.js", "rules/content/bidi.js"].map((script) => path.join(dist, script)),
+  entryPoints: ["backend/transport/protobuf.js", "rules/content/bidi.js"].map((script) => path.join(dist, script)),
   outdir: dist,
   outbase: dist,
   allowOverwrite: true,

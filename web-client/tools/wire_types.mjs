@@ -15,7 +15,7 @@ import {
 
 const DESCRIPTORS = new URL("../../proto/src/generated/descriptors.binpb", import.meta.url);
 const PLUGIN = fileURLToPath(import.meta.resolve("@bufbuild/protoc-gen-es/bin/protoc-gen-es"));
-export const FOLDER = fileURLToPath(new URL("../ts/endpoint/transport/generated", import.meta.url));
+export const FOLDER = fileURLToPath(new URL("../ts/backend/transport/generated", import.meta.url));
 
 /** The folders of `proto/` whose messages the client sends or reads. */
 const USED = /^(xmtp\/(backend|identity\/associations|mls)|conclave\/(push|registry|router)|google\/rpc)\//;

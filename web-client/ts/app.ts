@@ -8,14 +8,14 @@
  * @module app
  */
 export { ConclaveError } from "./rules/errors.js";
-export type { Live } from "./app/live/live.js";
+export type { Live } from "./conversations/live.js";
 export { type JsonDifference, jsonDifferences } from "./rules/content/exact_json.js";
-export type { Reply } from "./app/serve/reply.js";
-export { serve } from "./app/serve/serve.js";
-export type * from "./app/serve/types.js";
-export { addressWith } from "./app/conversations/address_with.js";
-export { conversation, conversations } from "./app/conversations/conversations.js";
-export type * from "./app/conversations/types.js";
+export type { Reply } from "./agents/reply.js";
+export { serve } from "./app/serve.js";
+export type * from "./agents/types.js";
+export { addressWith } from "./app/address_with.js";
+export { conversation, conversations } from "./app/conversations.js";
+export type * from "./conversations/types.js";
 export {
   acceptDevice,
   type CancelOptions,
@@ -25,10 +25,10 @@ export {
   type LookupOptions,
   userOf,
   watchDevices,
-} from "./app/users/devices.js";
-export { retireDevice } from "./app/retirement/retire_device.js";
-export type * from "./app/conversations/rules/types.js";
-export type { LoadState } from "./app/live/rules/load_state.js";
+} from "./app/devices.js";
+export { retireDevice } from "./app/retire_device.js";
+export type * from "./conversations/rules/types.js";
+export type { LoadState } from "./conversations/rules/load_state.js";
 export type { Party } from "./rules/types.js";
 export type { Device } from "./rules/users/device_list.js";
-export type { DeviceCheck, JudgedPost, Judgement } from "./app/users/rules/judgement.js";
+export type { DeviceCheck, JudgedPost, Judgement } from "./users/rules/judgement.js";

@@ -4,10 +4,10 @@
  *
  * @module backend
  */
-export { Backend, type CallOptions, type ConnectOptions } from "./endpoint/backend/backend.js";
-export { Query, type QueryOptions } from "./endpoint/backend/query.js";
-export { type SubscribeOptions, Subscription } from "./endpoint/backend/subscription.js";
-export { topics } from "./endpoint/backend/topics.js";
+export { Backend, type CallOptions, type ConnectOptions } from "./backend/backend.js";
+export { Query, type QueryOptions } from "./backend/query.js";
+export { type SubscribeOptions, Subscription } from "./backend/subscription.js";
+export { topics } from "./backend/topics.js";
 export type {
   CommitLogEntry,
   Configuration,
@@ -36,7 +36,7 @@ export type {
   WelcomePointer,
   WelcomePointerWrapperAlgorithm,
   WelcomeWrapperAlgorithm,
-} from "./endpoint/backend/types.js";
+} from "./backend/types.js";
 export type { AsyncReader } from "./rules/util/async_reader.js";
 export {
   ConclaveError,
@@ -45,6 +45,6 @@ export {
   PublishError,
   type PublishErrorReason,
 } from "./rules/errors.js";
-export type { Credential } from "./endpoint/transport/credential.js";
-export type { HttpOptions } from "./endpoint/transport/http_options.js";
-export type { Statistics } from "./endpoint/transport/statistics.js";
+export type { Credential } from "./backend/transport/credential.js";
+export type { HttpOptions } from "./backend/transport/http_options.js";
+export type { Statistics } from "./backend/transport/statistics.js";

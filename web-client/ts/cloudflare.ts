@@ -6,12 +6,12 @@
  *
  * @module cloudflare
  */
-export { AgentObject, type AgentOptions } from "./app/cloudflare/agent_object.js";
+export { AgentObject, type AgentOptions } from "./cloudflare/agent_object.js";
 export {
   agentWithSecret,
   type Caller,
   routeOperator,
   type RouteOperatorOptions,
-} from "./app/cloudflare/operator_route.js";
-export type { Reply } from "./app/serve/reply.js";
-export type { MessageContext } from "./app/serve/types.js";
+} from "./cloudflare/operator_route.js";
+export type { Reply } from "./agents/reply.js";
+export type { MessageContext } from "./agents/types.js";

@@ -11,7 +11,7 @@ export type {
   DeploymentOptions,
   EndpointOptions,
   OpenOptions,
-} from "./endpoint/deployment/open_options.js";
+} from "./endpoint/opening/open_options.js";
 export { Endpoint } from "./endpoint/endpoint.js";
 export type { AttachOptions, DownloadOptions } from "./endpoint/files/files.js";
 export type { ExportedHistory, ExportOptions } from "./endpoint/history/ending.js";
@@ -25,7 +25,7 @@ export type { StoreInspection, StoreOptions } from "./endpoint/opening/store.js"
 export type { InboxOptions } from "./endpoint/posts/inbox.js";
 export type { MessagesOptions } from "./endpoint/posts/messages.js";
 export type { SettledOptions } from "./endpoint/posts/settled.js";
-export type { BrowserTarget, PushOptions, WebhookTarget } from "./endpoint/push.js";
+export type { BrowserTarget, PushOptions, WebhookTarget } from "./endpoint/push/targets.js";
 export type { Values } from "./endpoint/values.js";
 export { withContext } from "./rules/content/context.js";
 export { FILE_BYTES_MAX } from "./rules/content/fields.js";

@@ -5,13 +5,13 @@
  */
 "use client";
 
-export { Chat, type ChatProps } from "./app/chat/chat.js";
-export { ConversationList, type ConversationListProps } from "./app/chat/conversation_list.js";
-export type { ChatAppearance } from "./app/chat/presenter.js";
-export type { ChatWords } from "./app/chat/words.js";
+export { Chat, type ChatProps } from "./react/chat/chat.js";
+export { ConversationList, type ConversationListProps } from "./react/chat/conversation_list.js";
+export type { ChatAppearance } from "./react/chat/presenter.js";
+export type { ChatWords } from "./react/chat/words.js";
 export { ConclaveError } from "./rules/errors.js";
-export type * from "./app/conversations/rules/types.js";
-export type { LoadState } from "./app/live/rules/load_state.js";
+export type * from "./conversations/rules/types.js";
+export type { LoadState } from "./conversations/rules/load_state.js";
 export type { Party } from "./rules/types.js";
 export {
   ConclaveProvider,
@@ -19,10 +19,10 @@ export {
   type ConnectionState,
   useConnection,
   useEndpoint,
-} from "./app/react/provider.js";
-export { useConversation, type UseConversationOptions, useConversations } from "./app/react/use_conversations.js";
-export { type DevicesState, type OwnDevice, useDevices } from "./app/react/use_devices.js";
-export { useLive } from "./app/react/use_live.js";
-export { type NotificationsOptions, type NotificationsState, useNotifications } from "./app/react/use_notifications.js";
-export { type SelectedConversation, useSelectedConversation } from "./app/react/use_selected_conversation.js";
-export type * from "./app/conversations/types.js";
+} from "./react/provider.js";
+export { useConversation, type UseConversationOptions, useConversations } from "./react/use_conversations.js";
+export { type DevicesState, type OwnDevice, useDevices } from "./react/use_devices.js";
+export { useLive } from "./react/use_live.js";
+export { type NotificationsOptions, type NotificationsState, useNotifications } from "./react/use_notifications.js";
+export { type SelectedConversation, useSelectedConversation } from "./react/use_selected_conversation.js";
+export type * from "./conversations/types.js";

@@ -12,5 +12,5 @@ export {
   type NotificationClickEvent,
   type PostDescription,
   type PushMessageEvent,
-} from "./app/notifications/push.js";
+} from "./app/handle_push.js";
 export { ConclaveError } from "./rules/errors.js";

@@ -4,13 +4,13 @@
  *
  * @module verify
  */
-export { checkExport, EXIT_BY_VERDICT } from "./app/evidence/check.js";
-export type { ReportedFile, SuppliedFile } from "./app/evidence/files.js";
-export type { Finding } from "./app/evidence/findings.js";
-export type { Mark, ReportedMessage } from "./app/evidence/messages.js";
-export type { CheckOptions, Report } from "./app/evidence/report.js";
-export { reportText } from "./app/evidence/text.js";
-export type { Explanation } from "./app/evidence/wording.js";
+export { checkExport, EXIT_BY_VERDICT } from "./evidence/check.js";
+export type { ReportedFile, SuppliedFile } from "./evidence/files.js";
+export type { Finding } from "./evidence/findings.js";
+export type { Mark, ReportedMessage } from "./evidence/messages.js";
+export type { CheckOptions, Report } from "./evidence/report.js";
+export { reportText } from "./evidence/text.js";
+export type { Explanation } from "./evidence/wording.js";
 export type {
   ActionSignatureStatement,
   DurabilityVoteStatement,
@@ -27,7 +27,7 @@ export {
   verify,
   type VerifyOptions,
   type VerifyProgress,
-} from "./endpoint/verify.js";
+} from "./evidence/verify.js";
 export { markedJson, markHidden } from "./rules/content/hidden.js";
 export { type ShownPart, timeText } from "./rules/content/text.js";
 export { ConclaveError } from "./rules/errors.js";

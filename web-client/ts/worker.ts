@@ -4,4 +4,4 @@
  *
  * @packageDocumentation
  */
-import "./endpoint/worker.js";
+import "./tabs/worker.js";

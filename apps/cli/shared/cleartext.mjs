@@ -1,3 +1,3 @@
 // The client's rule for where a secret may go. In the package, `tools/client.mjs` replaces this file with the one that it names.
 
-export { cleartextProblem } from "../../../web-client/ts/endpoint/transport/cleartext.js";
+export { cleartextProblem } from "../../../web-client/ts/backend/transport/cleartext.js";

@@ -10,5 +10,5 @@ export function addClient(/** @type {string} */ folder) {
     copy(new URL(`../../../${source}`, import.meta.url), path.join(folder, name));
   add("target/client-package", "dist/client");
   add("web-client/ts/rules/util/foreign_error.js", "shared/foreign_error.mjs");
-  add("web-client/ts/endpoint/transport/cleartext.js", "shared/cleartext.mjs");
+  add("web-client/ts/backend/transport/cleartext.js", "shared/cleartext.mjs");
 }

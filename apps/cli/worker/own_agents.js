@@ -1,7 +1,7 @@
 // @ts-check
 // Wakes the `AgentObject`s of the same Worker through their bindings. On Cloudflare a Worker cannot fetch its own address.
 //
-// The other half is web-client/ts/app/cloudflare/own_backend.ts.
+// The other half is web-client/ts/cloudflare/own_backend.ts.
 
 /** Names the calling agent in a request to `ConclaveEntrypoint`. */
 export const AGENT_NAME_HEADER = "conclave-own-agent";

@@ -5,7 +5,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { DatabaseSync } from "node:sqlite";
-import { writeTable } from "../../../target/client-package/dist/endpoint/host/sql_tables.js";
+import { writeTable } from "../../../target/client-package/dist/hosts/sql_tables.js";
 
 const PREFIX = "conclave/agent/";
 

@@ -4,7 +4,7 @@
 import { contentText, Endpoint } from "@conclave/client";
 import { acceptDevice, listDevices } from "@conclave/client/app";
 import { AgentObject } from "@conclave/client/cloudflare";
-import { nextTask } from "../../../target/client-package/dist/endpoint/time/yield.js";
+import { nextTask } from "../../../target/client-package/dist/time/yield.js";
 
 /** The memory of the latest wasm instance. */
 let memory;

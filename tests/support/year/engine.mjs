@@ -2,9 +2,9 @@
 // Stands in for one agent's store and engine. It outlives the agent's processes, and works while one of them runs.
 // `OPERATIONS` has the calls of `owner/local_endpoint.ts` that `app/` makes.
 
-import { LiveState } from "../../../web-client/ts/endpoint/owner/live_state.ts";
-import { INBOX_PAGE_MAX } from "../../../web-client/ts/endpoint/owner/messages.ts";
-import { ANY, listValues, readValue, writeValue } from "../../../web-client/ts/endpoint/owner/value_rows.ts";
+import { LiveState } from "../../../web-client/ts/owner/live_state.ts";
+import { INBOX_PAGE_MAX } from "../../../web-client/ts/owner/messages.ts";
+import { ANY, listValues, readValue, writeValue } from "../../../web-client/ts/owner/value_rows.ts";
 import { ConclaveError } from "../../../web-client/ts/rules/errors.ts";
 import { Contacts } from "./contacts.mjs";
 import { Topic } from "./conversation.mjs";

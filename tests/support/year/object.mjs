@@ -1,13 +1,13 @@
 // @ts-nocheck
 // Stands in for one instance of `AgentObject`, which needs Cloudflare's runtime. It runs the real parts, and never sleeps.
 
-import { eraseUser } from "../../../web-client/ts/app/cloudflare/erasure.ts";
-import { StoredLineage } from "../../../web-client/ts/app/cloudflare/lineage.ts";
-import { ReplyBudget } from "../../../web-client/ts/app/cloudflare/reply_budget.ts";
-import { Upkeep } from "../../../web-client/ts/app/cloudflare/upkeep.ts";
+import { eraseUser } from "../../../web-client/ts/cloudflare/erasure.ts";
+import { StoredLineage } from "../../../web-client/ts/cloudflare/lineage.ts";
+import { ReplyBudget } from "../../../web-client/ts/cloudflare/reply_budget.ts";
+import { Upkeep } from "../../../web-client/ts/cloudflare/upkeep.ts";
 import { partsOf } from "../../../web-client/ts/app/parts.ts";
-import { Server } from "../../../web-client/ts/app/serve/server.ts";
-import { ObjectDatabase } from "../../../web-client/ts/endpoint/durable_object/database.ts";
+import { Server } from "../../../web-client/ts/agents/server.ts";
+import { ObjectDatabase } from "../../../web-client/ts/hosts/durable_object/database.ts";
 import { SECOND } from "./scheduler.mjs";
 
 export class SimulatedObject {

@@ -1,7 +1,7 @@
 // @ts-nocheck
 // The further checkers of a year whose shop is an `ObjectShop`. They have the form of those in `checkers.mjs`.
 
-import { ObjectDatabase } from "../../../web-client/ts/endpoint/durable_object/database.ts";
+import { ObjectDatabase } from "../../../web-client/ts/hosts/durable_object/database.ts";
 import { isOverdue } from "./checkers.mjs";
 import { DAY } from "./scheduler.mjs";
 

@@ -2,7 +2,7 @@
 // One process or tab of an agent: a real `Endpoint`, for which this class is the `EndpointClient`.
 
 import { Clock, Endpoint } from "../../../web-client/ts/endpoint/index.ts";
-import { BEGIN } from "../../../web-client/ts/endpoint/owner/live_state.ts";
+import { BEGIN } from "../../../web-client/ts/owner/live_state.ts";
 import { ConclaveError } from "../../../web-client/ts/rules/errors.ts";
 import { Log } from "../../../web-client/ts/rules/log/log.ts";
 import { abortable } from "../../../web-client/ts/rules/util/abort.ts";

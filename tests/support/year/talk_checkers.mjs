@@ -3,7 +3,7 @@
 //
 // They compare snapshots with the stand-in engine, and make no call. So they cannot mend a view that has missed an update.
 
-import { reportMessages } from "../../../web-client/ts/app/evidence/messages.ts";
+import { reportMessages } from "../../../web-client/ts/evidence/messages.ts";
 import { entryOf, readDescriptor } from "../../../web-client/ts/rules/evidence/certified.ts";
 import { isOverdue, SOON } from "./checkers.mjs";
 import { nameOf } from "./page.mjs";

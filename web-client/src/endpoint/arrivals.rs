@@ -1,6 +1,6 @@
 //! Stores when the backend got each post of another member, because a post's own date is only its author's word.
 //!
-//! The row is written in the commit that first stores its post. `ts/endpoint/owner/arrivals.ts` reads and deletes it.
+//! The row is written in the commit that first stores its post. `ts/owner/arrivals.ts` reads and deletes it.
 
 use conclave_conversation::engine::Arrival;
 use conclave_conversation::store::Key;

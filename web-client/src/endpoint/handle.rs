@@ -118,7 +118,7 @@ impl Handle {
     }
 
     /// Waits for the next delivery. `None` when the subscription has ended.
-    #[wasm_bindgen(unchecked_return_type = "import('./endpoint/owner/messages.js').RawDelivery | undefined")]
+    #[wasm_bindgen(unchecked_return_type = "import('./owner/messages.js').RawDelivery | undefined")]
     pub async fn next_delivery(&self, subscription: u32) -> Result<Option<Vec<String>>, Failure> {
         let (deliveries, id) = (&self.shared.deliveries, SubscriptionId(subscription));
         let next = poll_fn(|context| deliveries.borrow_mut().poll_next(id, context.waker())).await;
@@ -126,7 +126,7 @@ impl Handle {
     }
 
     /// The oldest unacknowledged delivery with at least this sequence.
-    #[wasm_bindgen(unchecked_return_type = "import('./endpoint/owner/messages.js').RawDelivery | undefined")]
+    #[wasm_bindgen(unchecked_return_type = "import('./owner/messages.js').RawDelivery | undefined")]
     pub fn peek(&self, from: f64) -> Result<Option<Vec<String>>, Failure> {
         let delivery = self.shared.deliveries.borrow().peek(from as u64);
         self.raw(delivery)
@@ -252,7 +252,7 @@ impl Handle {
         }
     }
 
-    /// `RawDelivery` in `ts/endpoint/owner/messages.ts`. In a Durable Object, this reads the message from the store.
+    /// `RawDelivery` in `ts/owner/messages.ts`. In a Durable Object, this reads the message from the store.
     fn raw(&self, delivery: Option<Delivery>) -> Result<Option<Vec<String>>, Failure> {
         let Some(delivery) = delivery else {
             return Ok(None);

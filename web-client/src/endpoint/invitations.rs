@@ -27,7 +27,7 @@ const PREVIEW_ENVELOPES_MAX: u32 = 4;
 
 #[wasm_bindgen]
 extern "C" {
-    /// `Policy` in `ts/endpoint/deployment/open_options.ts`.
+    /// `Policy` in `ts/endpoint/opening/open_options.ts`.
     pub(super) type JsPolicy;
 
     #[wasm_bindgen(method, getter, js_name = admitsAll)]

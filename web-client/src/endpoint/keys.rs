@@ -1,4 +1,4 @@
-//! Reports which keys the names have shown, and ends the use of the agent's key for a move. `ts/endpoint/host/keys` does the rest.
+//! Reports which keys the names have shown, and ends the use of the agent's key for a move. `ts/hosts/keys` does the rest.
 
 use conclave_conversation::address::agent_address;
 use conclave_conversation::values::ConversationId;

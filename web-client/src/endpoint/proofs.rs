@@ -1,4 +1,4 @@
-//! Signs the proofs with which the endpoint's calls name its agent. `ts/endpoint/transport/agent_proof.ts` decides when.
+//! Signs the proofs with which the endpoint's calls name its agent. `ts/backend/transport/agent_proof.ts` decides when.
 
 use std::rc::Rc;
 

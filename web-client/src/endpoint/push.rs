@@ -1,4 +1,4 @@
-//! Gives `ts/endpoint/owner/push/` the topics that the engine wants pushes for.
+//! Gives `ts/owner/push/` the topics that the engine wants pushes for.
 
 use conclave_conversation::engine::{PushReceiver, PushTopic};
 use conclave_crypto::base64url;

@@ -1,4 +1,4 @@
-//! Tells `ts/endpoint/owner/` whether the endpoint has something left to do, and for how long it has had nothing.
+//! Tells `ts/owner/` whether the endpoint has something left to do, and for how long it has had nothing.
 
 use conclave_conversation::engine::{Activity, Input};
 use wasm_bindgen::prelude::*;

@@ -1,4 +1,4 @@
-//! Gives `ts/endpoint/owner/value_rows.ts` the store's database.
+//! Gives `ts/owner/value_rows.ts` the store's database.
 
 use wasm_bindgen::prelude::*;
 
@@ -7,7 +7,7 @@ use super::handle::Handle;
 #[wasm_bindgen]
 impl Handle {
     /// The database that the engine writes to. Its transactions fail once the endpoint has ended.
-    #[wasm_bindgen(unchecked_return_type = "import('./endpoint/host/host.js').Database")]
+    #[wasm_bindgen(unchecked_return_type = "import('./hosts/host.js').Database")]
     pub fn database(&self) -> JsValue {
         self.store.database()
     }

@@ -1,4 +1,4 @@
-//! A connection to one database, and transactions on it. The host provides the database: see `ts/endpoint/host/host.ts`.
+//! A connection to one database, and transactions on it. The host provides the database: see `ts/hosts/host.ts`.
 
 use std::cell::RefCell;
 
@@ -15,9 +15,9 @@ use crate::platform::reply;
 
 #[wasm_bindgen]
 extern "C" {
-    /// `Databases` in `ts/endpoint/host/host.ts`.
+    /// `Databases` in `ts/hosts/host.ts`.
     #[derive(Clone)]
-    #[wasm_bindgen(typescript_type = "import('./endpoint/host/host.js').Databases")]
+    #[wasm_bindgen(typescript_type = "import('./hosts/host.js').Databases")]
     pub type Databases;
 
     #[wasm_bindgen(method)]

@@ -2,7 +2,7 @@
 //!
 //! Start at `HostStore::apply`. Each batch of transitions is one transaction with strict durability, so the engine
 //! only sends messages about data that is on disk. The rules are in the engine (`LiveRows::decide`). The
-//! caller must have exclusive access until the store is closed; `ts/endpoint/tabs` holds a lock for that.
+//! caller must have exclusive access until the store is closed; `ts/tabs` holds a lock for that.
 //!
 //! A missing feature of the host causes a typed failure. There is no in-memory fallback, because an endpoint that forgets
 //! what it signed must not sign again.

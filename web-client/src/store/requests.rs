@@ -1,4 +1,4 @@
-//! The reads and writes inside a transaction, and their form in `ts/endpoint/host/host.ts`.
+//! The reads and writes inside a transaction, and their form in `ts/hosts/host.ts`.
 
 use conclave_conversation::store::Key;
 use js_sys::{Array, Uint8Array};

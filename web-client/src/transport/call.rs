@@ -1,4 +1,4 @@
-//! Makes typed RPC calls over the byte-level connection in `ts/endpoint/transport`.
+//! Makes typed RPC calls over the byte-level connection in `ts/backend/transport`.
 //!
 //! The connection handles framing, the credential, deadlines and statistics. Dropping a call cancels it.
 
@@ -13,9 +13,9 @@ use super::feed::{JsEvent, JsFeed};
 
 #[wasm_bindgen]
 extern "C" {
-    /// `CoreTransport` in `ts/endpoint/owner/core_transport.ts`. Each method copies the bytes it is given before it returns.
+    /// `CoreTransport` in `ts/owner/core_transport.ts`. Each method copies the bytes it is given before it returns.
     #[derive(Clone)]
-    #[wasm_bindgen(typescript_type = "import('./endpoint/owner/core_transport.js').CoreTransport")]
+    #[wasm_bindgen(typescript_type = "import('./owner/core_transport.js').CoreTransport")]
     pub type Transport;
 
     #[wasm_bindgen(method)]
@@ -71,7 +71,7 @@ extern "C" {
     fn router_instance(this: &Outcome) -> Option<String>;
 }
 
-/// How a call failed. `ts/endpoint/owner/core_transport.ts` decides this.
+/// How a call failed. `ts/owner/core_transport.ts` decides this.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ErrorKind {
     /// The same call may succeed soon.

@@ -1,4 +1,4 @@
-//! Connects the endpoint to its subscription in `ts/endpoint/owner/feed.ts`, which owns the streams, positions and retries.
+//! Connects the endpoint to its subscription in `ts/owner/feed.ts`, which owns the streams, positions and retries.
 
 use std::cell::RefCell;
 use std::collections::HashMap;
@@ -11,7 +11,7 @@ use super::call::Transport;
 
 #[wasm_bindgen]
 extern "C" {
-    /// `Feed` in `ts/endpoint/owner/feed.ts`.
+    /// `Feed` in `ts/owner/feed.ts`.
     pub(super) type JsFeed;
 
     #[wasm_bindgen(method)]
@@ -38,7 +38,7 @@ extern "C" {
     #[wasm_bindgen(method)]
     fn close(this: &JsFeed);
 
-    /// `FeedEvent` in `ts/endpoint/owner/feed.ts`. Its kind says which properties it has.
+    /// `FeedEvent` in `ts/owner/feed.ts`. Its kind says which properties it has.
     pub(super) type JsEvent;
 
     #[wasm_bindgen(method, getter)]
@@ -56,7 +56,7 @@ extern "C" {
     #[wasm_bindgen(method, getter)]
     fn reading(this: &JsEvent) -> u64;
 
-    /// `FeedEnvelope` in `ts/endpoint/owner/backlog.ts`.
+    /// `FeedEnvelope` in `ts/owner/backlog.ts`.
     type JsEnvelope;
 
     #[wasm_bindgen(method, getter)]

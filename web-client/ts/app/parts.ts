@@ -5,16 +5,16 @@
  */
 import type { Endpoint } from "../endpoint/index.js";
 import { invalidOptions } from "../rules/errors.js";
-import { Catalog } from "./conversations/catalog.js";
-import { Changes } from "./conversations/changes.js";
-import { Histories } from "./conversations/histories.js";
-import { People } from "./conversations/people.js";
-import { Unread } from "./conversations/unread.js";
-import { Views } from "./conversations/views.js";
-import { PostReader } from "./posts/reader.js";
-import { PostWriter } from "./posts/writer.js";
-import { Directory } from "./users/directory.js";
-import { Judge } from "./users/judge.js";
+import { Catalog } from "../conversations/catalog.js";
+import { Changes } from "../conversations/changes.js";
+import { Histories } from "../conversations/histories.js";
+import { People } from "../conversations/people.js";
+import { Unread } from "../conversations/unread.js";
+import { Views } from "../conversations/views.js";
+import { PostReader } from "../endpoint/posts/reader.js";
+import { PostWriter } from "../endpoint/posts/writer.js";
+import { Directory } from "../users/directory.js";
+import { Judge } from "../users/judge.js";
 
 /** The parts of one endpoint. */
 export interface ClientParts {

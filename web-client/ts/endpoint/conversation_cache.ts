@@ -5,7 +5,7 @@
  * This controls that cache; `src/endpoint/lazy_loading.rs` is the other side.
  */
 import type { Address } from "../rules/types.js";
-import type { EndpointClient } from "./tabs/endpoint_client.js";
+import type { EndpointClient } from "../tabs/endpoint_client.js";
 
 /** @internal */
 export class ConversationCache {

@@ -19,9 +19,9 @@ import { type PostProof, type ProofOptions, readProof } from "./history/proof.js
 import { EarlyClient, type EarlyStore } from "./opening/early_client.js";
 import { invitationOf } from "./opening/invitations.js";
 import { checkOptions } from "./options.js";
-import type { AgentPage } from "./owner/directory.js";
-import type { EndpointSettings } from "./owner/local_endpoint.js";
-import type { EndpointClient } from "./tabs/endpoint_client.js";
+import type { AgentPage } from "../owner/directory.js";
+import type { EndpointSettings } from "../owner/local_endpoint.js";
+import type { EndpointClient } from "../tabs/endpoint_client.js";
 import { type Values, valuesOf } from "./values.js";
 
 /** The members of {@link Endpoint} for the agent's identity, its histories and its contacts. */

@@ -8,9 +8,9 @@ import { errorFields } from "../rules/log/line.js";
 import type { AgentAddress, Content } from "../rules/types.js";
 import type { AsyncReader } from "../rules/util/async_reader.js";
 import { Broadcast } from "../rules/util/broadcast.js";
-import { LiveState, MISSED } from "./owner/live_state.js";
-import type { RawPostEvent, Watcher } from "./owner/messages.js";
-import type { EndpointClient } from "./tabs/endpoint_client.js";
+import { LiveState, MISSED } from "../owner/live_state.js";
+import type { RawPostEvent, Watcher } from "../owner/messages.js";
+import type { EndpointClient } from "../tabs/endpoint_client.js";
 
 /** @internal */
 export class Events {

@@ -2,12 +2,12 @@
  * A Durable Object needs an endpoint on its own storage, and a service worker must not create an agent because a push came. Apps need
  * neither, so these two ways to open an endpoint are not options of `Endpoint.open`.
  */
-import { checkOpenOptions, type OpenOptions } from "./deployment/open_options.js";
-import { refuseOlderTables } from "./durable_object/database.js";
-import { objectHost } from "./durable_object/host.js";
-import type { ObjectStorage } from "./durable_object/storage.js";
+import { checkOpenOptions, type OpenOptions } from "./opening/open_options.js";
+import { refuseOlderTables } from "../hosts/durable_object/database.js";
+import { objectHost } from "../hosts/durable_object/host.js";
+import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import { Endpoint } from "./endpoint.js";
-import { HOST } from "./host/select.js";
+import { HOST } from "../hosts/select.js";
 import type { StoreOptions } from "./opening/store.js";
 
 /** Opens an agent whose store is in a Durable Object's storage. The names of its databases begin with `prefix`. */

@@ -11,7 +11,7 @@ import type { ExportOptions } from "./history/ending.js";
 import type { HistoryOptions } from "./history/history.js";
 import type { InboxOptions } from "./posts/inbox.js";
 import type { ProofOptions } from "./history/proof.js";
-import type { PushOptions } from "./push.js";
+import type { PushOptions } from "./push/targets.js";
 import type { SettledOptions } from "./posts/settled.js";
 
 /** The options of a method that declares them in its signature, as its parameter number `Index`. */

@@ -2,16 +2,16 @@
  * A user has several devices, each an agent of its own, and a conversation with the user must find one. The Registry, the deployment's directory of
  * names and keys, lists them. These are its calls about users.
  *
- * The lists are not signed, so `app/users/` compares them with each device's *card*: the Registry's signed record of its name and key.
+ * The lists are not signed, so `users/` compares them with each device's *card*: the Registry's signed record of its name and key.
  */
 import { idOf, isUser, looksLikeDevice } from "../rules/addresses.js";
-import { callOnce, rpcOf } from "./backend/calls.js";
-import type { EndpointClient } from "./tabs/endpoint_client.js";
-import type { Connection } from "./transport/connection.js";
-import { Device_State, RegistryService, type User } from "./transport/protobuf.js";
-import { credentialCodeOf } from "./transport/retry.js";
-import { explain, unexpectedEnd } from "./transport/status.js";
-import { nameOf, safeNumber, textOf } from "./transport/wire.js";
+import { callOnce, rpcOf } from "../backend/calls.js";
+import type { EndpointClient } from "../tabs/endpoint_client.js";
+import type { Connection } from "../backend/transport/connection.js";
+import { Device_State, RegistryService, type User } from "../backend/transport/protobuf.js";
+import { credentialCodeOf } from "../backend/transport/retry.js";
+import { explain, unexpectedEnd } from "../backend/transport/status.js";
+import { nameOf, safeNumber, textOf } from "../backend/transport/wire.js";
 import { ConclaveError, hasCode } from "../rules/errors.js";
 import type { AgentAddress, UserAddress } from "../rules/types.js";
 import type { ListedDevice } from "../rules/users/device_list.js";

@@ -3,8 +3,8 @@
  * agent's store. The tab that runs the engine, the store's *owner*, does the reads and writes, in `owner/value_rows.ts`.
  */
 import { ConclaveError, invalidOptions } from "../rules/errors.js";
-import { ANY, PAGE_ROWS_MAX, type RawValue } from "./owner/value_rows.js";
-import type { EndpointClient } from "./tabs/endpoint_client.js";
+import { ANY, PAGE_ROWS_MAX, type RawValue } from "../owner/value_rows.js";
+import type { EndpointClient } from "../tabs/endpoint_client.js";
 
 const VALUE_LENGTH_MAX = 131_072;
 /** An attempt fails only when another writer has succeeded. */

@@ -6,8 +6,8 @@ import { sha256 } from "@noble/hashes/sha2.js";
 
 import { fromBase64url } from "../../../web-client/ts/rules/util/base64url.js";
 import type { Member } from "../../../web-client/ts/rules/evidence/certified.js";
-import { browser } from "../../../web-client/ts/endpoint/host/browser.js";
-import { singleRow } from "../../../web-client/ts/endpoint/host/rows.js";
+import { browser } from "../../../web-client/ts/hosts/browser/browser.js";
+import { singleRow } from "../../../web-client/ts/hosts/rows.js";
 import { agree, keyInfo } from "./bytes.js";
 
 /** Returns the seed of the liar's key, and the secret of one of its conversations. `members` are in the membership's order. */

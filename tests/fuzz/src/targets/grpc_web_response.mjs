@@ -1,7 +1,7 @@
 // Fuzzes the reader of response bodies that browsers run. tests/clients/client_corpus.test.mjs replays the corpus.
 
 import assert from "node:assert/strict";
-import { frame, FrameReader, splitHead } from "../../../../web-client/ts/endpoint/transport/frames.ts";
+import { frame, FrameReader, splitHead } from "../../../../web-client/ts/backend/transport/frames.ts";
 
 function read(body, pieceBytes) {
   const reader = new FrameReader();

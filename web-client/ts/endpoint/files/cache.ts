@@ -7,8 +7,8 @@
 import { ConclaveError } from "../../rules/errors.js";
 import { errorFields } from "../../rules/log/line.js";
 import type { Log } from "../../rules/log/log.js";
-import type { Change, Database, Decide, Host, Key, Row } from "../host/host.js";
-import { rowAt, rowsWithPrefix } from "../host/lookups.js";
+import type { Change, Database, Decide, Host, Key, Row } from "../../hosts/host.js";
+import { rowAt, rowsWithPrefix } from "../../hosts/lookups.js";
 import type { Bytes } from "../../rules/util/bytes.js";
 
 /** Beyond either limit, the files that were used least recently are evicted. */

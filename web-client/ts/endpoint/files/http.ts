@@ -6,12 +6,12 @@
  * name the agent (ATCH-027), but it has the options that take it past a proxy.
  */
 import { ConclaveError } from "../../rules/errors.js";
-import type { HttpSettings } from "../transport/http_options.js";
-import { untimedFetch } from "../transport/untimed_fetch.js";
-import { delayAfter } from "../transport/retry.js";
+import type { HttpSettings } from "../../backend/transport/http_options.js";
+import { untimedFetch } from "../../backend/transport/untimed_fetch.js";
+import { delayAfter } from "../../backend/transport/retry.js";
 import { abortable, linkedController } from "../../rules/util/abort.js";
 import { describeError } from "../../rules/util/foreign_error.js";
-import { sleep, startTimer } from "../time/timer.js";
+import { sleep, startTimer } from "../../time/timer.js";
 import type { Bytes } from "../../rules/util/bytes.js";
 
 const ATTEMPTS_MAX = 3;

@@ -3,7 +3,7 @@
  * which the members sign where the history ends, and the Registry signs the time. Start at `exportConversation`.
  */
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
-import type { EndpointClient } from "../tabs/endpoint_client.js";
+import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { Address, AgentAddress } from "../../rules/types.js";
 import { userText } from "../../rules/users/user_text.js";
 import { abortable } from "../../rules/util/abort.js";
@@ -16,7 +16,7 @@ import {
   readDescriptor,
   type TimestampLine,
 } from "../../rules/evidence/certified.js";
-import { sleepOrThrow } from "../time/timer.js";
+import { sleepOrThrow } from "../../time/timer.js";
 import { exportHistory, readLines, type SnapshotEnd } from "./history.js";
 import { type Exporter, usersOf } from "./member_users.js";
 

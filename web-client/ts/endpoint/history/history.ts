@@ -3,7 +3,7 @@
  * *snapshot*, which is the history up to where it ended at the first read. Start at `History`. `exportHistory` writes the pages as a file.
  */
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
-import type { EndpointClient } from "../tabs/endpoint_client.js";
+import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { Address, HistoryEntry } from "../../rules/types.js";
 import { bindMembers } from "../../rules/util/proxy.js";
 import {

@@ -2,7 +2,7 @@
  * A reader of an export wants to see users. But a device's *card*, the Registry's signed record of it, has only the hash of its user's id.
  * This finds the ids for the export's header, and checks each against that hash.
  */
-import type { EndpointClient } from "../tabs/endpoint_client.js";
+import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { AgentAddress, UserAddress } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";
 import type { Member } from "../../rules/evidence/certified.js";

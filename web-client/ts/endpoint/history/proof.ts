@@ -3,7 +3,7 @@
  * post: what was signed, by whom, and a file with everything that is needed to check it.
  */
 import { ConclaveError } from "../../rules/errors.js";
-import type { EndpointClient } from "../tabs/endpoint_client.js";
+import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { Address, AgentAddress, HistoryEntry } from "../../rules/types.js";
 import { fromBase64url } from "../../rules/util/base64url.js";
 import {

@@ -8,12 +8,12 @@ import type { Address } from "../../rules/types.js";
 import { Deferred } from "../../rules/util/deferred.js";
 import { settlementOf } from "../../rules/util/settlement.js";
 import { History, type HistoryOptions, type HistoryPage, Snapshots } from "../history/history.js";
-import type { EarlyCall, EarlyOffer } from "../owner/early_reads.js";
-import type { ArgumentsOf, Operation, ResultOf } from "../owner/local_endpoint.js";
-import type { Watcher } from "../owner/messages.js";
-import { Ended } from "../tabs/call_errors.js";
-import { CallQueue } from "../tabs/call_queue.js";
-import type { EndpointClient } from "../tabs/endpoint_client.js";
+import type { EarlyCall, EarlyOffer } from "../../owner/early_reads.js";
+import type { ArgumentsOf, Operation, ResultOf } from "../../owner/local_endpoint.js";
+import type { Watcher } from "../../owner/messages.js";
+import { Ended } from "../../tabs/call_errors.js";
+import { CallQueue } from "../../tabs/call_queue.js";
+import type { EndpointClient } from "../../tabs/endpoint_client.js";
 
 /** The engine would give the same answers to these. */
 const SAME_ANSWERS: readonly Operation[] = ["arrivals", "listValues", "readValue"];

@@ -4,10 +4,10 @@
  * the worker or tab that runs the engine.
  */
 import { errorFields } from "../../rules/log/line.js";
-import type { InvitationOptions, Policy } from "../deployment/open_options.js";
+import type { InvitationOptions, Policy } from "./open_options.js";
 import { optionCheck } from "../../rules/util/options.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
-import type { EndpointClient } from "../tabs/endpoint_client.js";
+import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { Address, AgentAddress, Invitation, UserAddress } from "../../rules/types.js";
 import { idOf, isAgent, isUser, userIdOf } from "../../rules/addresses.js";
 import { principalOf } from "../../rules/users/principal.js";

@@ -4,14 +4,14 @@
  * the store.
  */
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
-import type { Host } from "../host/host.js";
-import { checkPassphrase, packStore, readMovedAgent, unpackStore } from "../host/keys/move.js";
-import { selectHost } from "../host/select.js";
-import type { EndpointSettings } from "../owner/local_endpoint.js";
-import type { EndpointClient } from "../tabs/endpoint_client.js";
-import type { ArriveOptions, OpenOptions } from "../deployment/open_options.js";
+import type { Host } from "../../hosts/host.js";
+import { checkPassphrase, packStore, readMovedAgent, unpackStore } from "../../hosts/keys/move.js";
+import { selectHost } from "../../hosts/select.js";
+import type { EndpointSettings } from "../../owner/local_endpoint.js";
+import type { EndpointClient } from "../../tabs/endpoint_client.js";
+import type { ArriveOptions, OpenOptions } from "./open_options.js";
 import { abortable } from "../../rules/util/abort.js";
-import { identify } from "../deployment/deployment.js";
+import { identify } from "../../deployment/deployment.js";
 import { connectionOf } from "./opening.js";
 
 /** Ends the agent in its store, and returns its file. */

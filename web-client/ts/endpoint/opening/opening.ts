@@ -4,22 +4,22 @@
  */
 import { settlementOf } from "../../rules/util/settlement.js";
 import { createLog } from "../log.js";
-import { loadCore } from "../module/core.js";
+import { loadCore } from "../../wasm/core.js";
 import type { Endpoint } from "../endpoint.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
-import { browser } from "../host/browser.js";
-import type { Host } from "../host/host.js";
-import { isPlatform, selectHost } from "../host/select.js";
-import type { EarlyOffer, OpeningListener } from "../owner/early_reads.js";
-import type { EndpointSettings } from "../owner/local_endpoint.js";
-import { settingsFor, tabOptions } from "../tabs/tab_options.js";
+import { browser } from "../../hosts/browser/browser.js";
+import type { Host } from "../../hosts/host.js";
+import { isPlatform, selectHost } from "../../hosts/select.js";
+import type { EarlyOffer, OpeningListener } from "../../owner/early_reads.js";
+import type { EndpointSettings } from "../../owner/local_endpoint.js";
+import { settingsFor, tabOptions } from "../../tabs/tab_options.js";
 import { parseExpectedKey } from "../../rules/evidence/fingerprint.js";
-import { storeDeleted } from "../tabs/call_errors.js";
-import type { EndpointClient } from "../tabs/endpoint_client.js";
-import { TabClient } from "../tabs/tab_client.js";
-import { cleartextProblem } from "../transport/cleartext.js";
-import { Connection, CONNECTION } from "../transport/connection.js";
-import type { OpenOptions } from "../deployment/open_options.js";
+import { storeDeleted } from "../../tabs/call_errors.js";
+import type { EndpointClient } from "../../tabs/endpoint_client.js";
+import { TabClient } from "../../tabs/tab_client.js";
+import { cleartextProblem } from "../../backend/transport/cleartext.js";
+import { Connection, CONNECTION } from "../../backend/transport/connection.js";
+import type { OpenOptions } from "./open_options.js";
 import type { OpeningProgress } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";
 import { Deferred } from "../../rules/util/deferred.js";
@@ -31,8 +31,8 @@ import {
   connectTo,
   type StoreChoice,
   storedAddress,
-} from "../deployment/deployment.js";
-import { findLogin } from "../deployment/login.js";
+} from "../../deployment/deployment.js";
+import { findLogin } from "../../deployment/login.js";
 import { encodeRegistryKey } from "../../rules/evidence/registry_key.js";
 import { EarlyClient } from "./early_client.js";
 import { applyInvitationOptions, parsePolicy } from "./invitations.js";

@@ -8,17 +8,17 @@
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { ConnectionEvent } from "../../rules/events.js";
 import type { Level } from "../../rules/log/logger.js";
-import { loginOf } from "../deployment/login.js";
-import type { OpenOptions } from "../deployment/open_options.js";
+import { loginOf } from "../../deployment/login.js";
+import type { OpenOptions } from "./open_options.js";
 import { cacheDatabase } from "../files/cache.js";
-import type { Database, Host } from "../host/host.js";
-import { MemoryDatabase } from "../host/memory_database.js";
-import { NO_PEERS } from "../host/no_peers.js";
-import { withDatabase } from "../host/rows.js";
-import { HOST, PASSED_STORE, selectHost } from "../host/select.js";
-import type { ArgumentsOf, Operation, ResultOf } from "../owner/local_endpoint.js";
-import type { Watcher } from "../owner/messages.js";
-import type { EndpointClient } from "../tabs/endpoint_client.js";
+import type { Database, Host } from "../../hosts/host.js";
+import { MemoryDatabase } from "../../hosts/memory_database.js";
+import { NO_PEERS } from "../../hosts/no_peers.js";
+import { withDatabase } from "../../hosts/rows.js";
+import { HOST, PASSED_STORE, selectHost } from "../../hosts/select.js";
+import type { ArgumentsOf, Operation, ResultOf } from "../../owner/local_endpoint.js";
+import type { Watcher } from "../../owner/messages.js";
+import type { EndpointClient } from "../../tabs/endpoint_client.js";
 
 const REASON = "the endpoint is open for reading only";
 

@@ -2,21 +2,21 @@
  * Some tasks, such as deleting or inspecting a store, must work even if its endpoint cannot open. The static methods of `Endpoint`
  * call {@link Store} for them, and document each step.
  */
-import { checkOpenOptions, type EndpointOptions } from "../deployment/open_options.js";
-import { throwFromCore } from "../module/core_errors.js";
+import { checkOpenOptions, type EndpointOptions } from "./open_options.js";
+import { throwFromCore } from "../../wasm/core_errors.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
-import type { Host } from "../host/host.js";
-import { checkPassphrase, packStore } from "../host/keys/move.js";
-import { readValues } from "../host/keys/tables.js";
-import { selectHost } from "../host/select.js";
-import { loadStoreCore } from "../host/store_core.js";
-import { storeDatabases } from "./store_databases.js";
-import { readValuesVersion, refusalOf } from "../owner/values_version.js";
-import { baseAddress } from "../transport/address.js";
-import type { Credential } from "../transport/credential.js";
-import type { HttpOptions } from "../transport/http_options.js";
-import { connectTo, fetchIdentifier, identify, storedAddress } from "../deployment/deployment.js";
-import { findLogin, loginOf } from "../deployment/login.js";
+import type { Host } from "../../hosts/host.js";
+import { checkPassphrase, packStore } from "../../hosts/keys/move.js";
+import { readValues } from "../../hosts/keys/tables.js";
+import { selectHost } from "../../hosts/select.js";
+import { loadStoreCore } from "../../hosts/store_core.js";
+import { storeDatabases } from "../../hosts/store_databases.js";
+import { readValuesVersion, refusalOf } from "../../owner/values_version.js";
+import { baseAddress } from "../../backend/transport/address.js";
+import type { Credential } from "../../backend/transport/credential.js";
+import type { HttpOptions } from "../../backend/transport/http_options.js";
+import { connectTo, fetchIdentifier, identify, storedAddress } from "../../deployment/deployment.js";
+import { findLogin, loginOf } from "../../deployment/login.js";
 
 /**
  * Selects a store: by `url` and `name`, by `url` and `user`, by `storageName`, or by its file. With only `url`, it is the store of

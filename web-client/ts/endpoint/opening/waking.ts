@@ -3,7 +3,7 @@
  * when the browser goes offline or online, or the page becomes visible. (A frozen page reopens its endpoint instead; see
  * `tabs/tab_client.ts`.)
  */
-import type { EndpointClient } from "../tabs/endpoint_client.js";
+import type { EndpointClient } from "../../tabs/endpoint_client.js";
 
 /** Wakes the endpoint on each of those events, until it ends. */
 export function watchForWaking(client: EndpointClient): void {

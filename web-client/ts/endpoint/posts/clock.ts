@@ -3,8 +3,8 @@
  * deployment, so this asks that tab for the offset: after each connection, and after each jump of the local clock.
  */
 import type { Events } from "../events.js";
-import type { EndpointClient } from "../tabs/endpoint_client.js";
-import { ClockOffset, TOLERANCE_MS } from "../time/offset.js";
+import type { EndpointClient } from "../../tabs/endpoint_client.js";
+import { ClockOffset, TOLERANCE_MS } from "../../time/offset.js";
 
 /**
  * Returns `Endpoint.now` and `Endpoint.checkedNow`.

@@ -3,8 +3,8 @@
  * by their `sequence`, so any number of readers can do that, and none takes a message from that loop.
  */
 import { invalidOptions } from "../../rules/errors.js";
-import { INBOX_PAGE_MAX } from "../owner/messages.js";
-import type { EndpointClient } from "../tabs/endpoint_client.js";
+import { INBOX_PAGE_MAX } from "../../owner/messages.js";
+import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { Delivery } from "../../rules/types.js";
 import { toDelivery } from "./messages.js";
 

@@ -5,8 +5,8 @@
  * It yields *deliveries*: messages that come again until the app acknowledges them.
  */
 import { settlementOf } from "../../rules/util/settlement.js";
-import type { EndpointClient, Subscription } from "../tabs/endpoint_client.js";
-import type { RawDelivery } from "../owner/messages.js";
+import type { EndpointClient, Subscription } from "../../tabs/endpoint_client.js";
+import type { RawDelivery } from "../../owner/messages.js";
 import type { Delivery, Message } from "../../rules/types.js";
 import type { AsyncReader } from "../../rules/util/async_reader.js";
 import { bindMembers } from "../../rules/util/proxy.js";

@@ -5,7 +5,7 @@
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import { errorFields } from "../../rules/log/line.js";
 import type { Log } from "../../rules/log/log.js";
-import type { EndpointClient } from "../tabs/endpoint_client.js";
+import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { Content, SendOptions, SentPost } from "../../rules/types.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import { encodeContent, LONE_SURROGATE } from "../../rules/content/encode.js";

@@ -3,7 +3,7 @@
  * process that runs the engine does the waiting, in `owner/settled.ts`, so the answer is the same everywhere.
  */
 import { invalidOptions } from "../../rules/errors.js";
-import type { EndpointClient } from "../tabs/endpoint_client.js";
+import type { EndpointClient } from "../../tabs/endpoint_client.js";
 
 const QUIET_MS_DEFAULT = 1_000;
 

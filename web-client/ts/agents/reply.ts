@@ -1,0 +1,64 @@
+/**
+ * A handler may run again after a crash, and nobody may then get a second reply, or a different one. So a reply has the message's hash as
+ * its idempotency key. Start at `Replier.send`.
+ */
+import type { Endpoint } from "../endpoint/index.js";
+import { withContext } from "../rules/content/context.js";
+import { readContext } from "../rules/content/read.js";
+import { ConclaveError, hasCode } from "../rules/errors.js";
+import type { Content, Message } from "../rules/types.js";
+import type { PostWriter } from "../endpoint/posts/writer.js";
+
+/** The reply to a message, or nothing. */
+export type Reply = string | Content | undefined | void;
+
+/** One attempt to store a reply. */
+interface Attempt {
+  readonly signal: AbortSignal;
+  /** Gets the post, if this attempt has stored it. */
+  onStored(content: Content): void;
+  /** Gets the error of a reply that can never be sent. */
+  onDropped(error: unknown): void;
+}
+
+export class Replier {
+  readonly #endpoint: Endpoint;
+  readonly #writer: PostWriter;
+  readonly #message: Message;
+  /** Plain JavaScript can return anything as a reply. It is `undefined` if there is none, or once it has been dropped. */
+  #reply: unknown;
+
+  constructor(endpoint: Endpoint, writer: PostWriter, message: Message, reply: unknown) {
+    this.#endpoint = endpoint;
+    this.#writer = writer;
+    this.#message = message;
+    this.#reply = reply;
+  }
+
+  /** Safe to repeat. It throws if a later attempt may succeed. */
+  async send(attempt: Attempt): Promise<void> {
+    try {
+      if (this.#reply !== undefined) await this.#writer.track(this.#store(checked(this.#reply), attempt));
+    } catch (error) {
+      if (!hasCode(error, "content-invalid", "blocked", "forgotten")) throw error;
+      this.#reply = undefined;
+      attempt.onDropped(error);
+    }
+  }
+
+  async #store(reply: string | Content, { signal, onStored }: Attempt): Promise<void> {
+    const endpoint = this.#endpoint;
+    const { address, hash } = this.#message;
+    if ((await endpoint.findSent(address, hash)) !== undefined) return;
+    const hasContext = typeof reply !== "string" && readContext(reply) !== undefined;
+    const at = await endpoint.checkedNow();
+    const content = hasContext ? reply : withContext(reply, { at, after: hash, replyTo: hash });
+    await this.#writer.writeOnce(address, hash, content, signal);
+    onStored(content);
+  }
+}
+
+function checked(reply: unknown): string | Content {
+  if (typeof reply === "string" || (Array.isArray(reply) && reply.length > 0)) return reply;
+  throw new ConclaveError("content-invalid", "a reply is a string or a list of parts; return nothing to send none");
+}

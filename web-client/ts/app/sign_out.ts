@@ -1,0 +1,74 @@
+/**
+ * A sign-out *retires* this device: it ends it for good. The deployment serves no call of a retired device, so a post that has not left by
+ * then is lost. The sign-out therefore waits here first.
+ */
+import type { Endpoint } from "../endpoint/index.js";
+import { ConclaveError } from "../rules/errors.js";
+import type { Address, AgentAddress } from "../rules/types.js";
+import { abortable } from "../rules/util/abort.js";
+import { findEnding } from "../conversations/roster.js";
+import { membersOf } from "../conversations/rules/address.js";
+import type { Member } from "../conversations/rules/membership.js";
+import type { Directory } from "../users/directory.js";
+
+const WAIT_MS = 10_000;
+const POLL_MS = 50;
+
+/** What `retireDevice` waits for before it retires this device. */
+export class SignOut {
+  readonly #endpoint: Endpoint;
+  readonly #directory: Directory;
+
+  constructor(endpoint: Endpoint, directory: Directory) {
+    this.#endpoint = endpoint;
+    this.#directory = directory;
+  }
+
+  /**
+   * Calls `retire` when every post of this agent has left, except in conversations that have ended. From then on, every send of every
+   * tab is refused, unless `retire` fails.
+   *
+   * @throws `delivery-pending` if one of its two waits takes 10 seconds, the error of `retire`, or the signal's reason.
+   */
+  async run(retire: () => Promise<void>, signal: AbortSignal | undefined): Promise<void> {
+    const { pendingSends, userRegistry } = this.#endpoint;
+    // This tab's work may still have to send, so the hold comes after it.
+    await this.#untilLeft((late) => abortable(pendingSends.drained(), late), signal);
+    const hold = new AbortController();
+    try {
+      await this.#untilLeft((late) => userRegistry.stopSending(hold.signal, late), signal);
+      await retire();
+    } catch (thrown) {
+      hold.abort();
+      throw thrown;
+    }
+  }
+
+  /** Waits for `stored`, and then until the stored posts have left. */
+  async #untilLeft(stored: (signal: AbortSignal) => Promise<void>, outer: AbortSignal | undefined): Promise<void> {
+    const endpoint = this.#endpoint;
+    const ended = new Set<Address>();
+    const unsent = () => endpoint.state.posts.find(({ stage, address }) => stage === "recorded" && !ended.has(address));
+    const late = () => {
+      const message = `a post to ${unsent()?.address ?? "somebody"} has not left this device yet`;
+      return new ConclaveError("delivery-pending", message, { retryable: true });
+    };
+    await endpoint.clock.withDeadline({ ms: WAIT_MS, late }, outer, async (signal) => {
+      await stored(signal);
+      for (let post = unsent(); post !== undefined; post = unsent()) {
+        if (await this.#hasEnded(post.address)) ended.add(post.address);
+        else await endpoint.clock.sleepOrThrow(POLL_MS, signal);
+      }
+    });
+  }
+
+  /** It goes by the stored device lists, and makes no lookup. */
+  async #hasEnded(address: Address): Promise<boolean> {
+    const memberOf = async (agent: AgentAddress): Promise<Member> => {
+      const retired = await this.#directory.findRetired(agent);
+      return { agent, user: retired?.user, device: retired ? "retired" : "ok" };
+    };
+    const members = await Promise.all(membersOf(address, this.#endpoint.address).map(memberOf));
+    return (await findEnding(this.#endpoint, address, members)) !== undefined;
+  }
+}

@@ -1,0 +1,405 @@
+/**
+ * Some programs need only the Backend API, and no agent. `Backend` is their client, and works without the wasm module. It publishes,
+ * queries and subscribes to *envelopes*: encrypted messages, which the backend stores in ordered lists called *topics*.
+ */
+import { ConclaveError, PublishError } from "../rules/errors.js";
+import { baseAddress } from "./transport/address.js";
+import { Connection, CONNECTION } from "./transport/connection.js";
+import type { Credential } from "./transport/credential.js";
+import type { HttpOptions } from "./transport/http_options.js";
+import {
+  ClientEnvelopeSchema,
+  type DescMessage,
+  type MessageInitShape,
+  GetInboxIdsRequest_RequestSchema as IdentifierSchema,
+  IdentifierKind,
+  VerifySmartContractWalletSignaturesRequest_SignatureSchema as WalletSignatureSchema,
+} from "./transport/protobuf.js";
+import { type Statistics, summary } from "./transport/statistics.js";
+import { CallFailure } from "./transport/status.js";
+import { describeError } from "../rules/util/foreign_error.js";
+import { bindMembers } from "../rules/util/proxy.js";
+import { call, groups, type Rpc, TOPIC_BYTES_MAX } from "./calls.js";
+import { configurationOf } from "./configuration.js";
+import { cursorToWire, envelopeToWire, topicToWire } from "./envelopes.js";
+import { backendError, publishError } from "./failure.js";
+import { checkOptions } from "./options.js";
+import { Query, type QueryOptions } from "./query.js";
+import { GET_CONFIGURATION, GET_INBOX_IDS, PUBLISH, QUERY, QUERY_NEWEST, VERIFY } from "./rpcs.js";
+import { settle } from "./settle.js";
+import { type SubscribeOptions, Subscription } from "./subscription.js";
+import { parseTopics, topics } from "./topics.js";
+import type {
+  Configuration,
+  Envelope,
+  EnvelopeMeta,
+  Identifier,
+  Settlement,
+  StoredEnvelope,
+  Topic,
+  Topics,
+  WalletSignature,
+  WalletVerdict,
+} from "./types.js";
+import { numberOf, type Sized, sized } from "./transport/wire.js";
+
+/** The default timeout for one attempt of a call. */
+const TIMEOUT_MS = 30_000;
+/** The longest timeout that the `grpc-timeout` header can express in milliseconds. */
+const TIMEOUT_MS_MAX = 99_999_999;
+/** The maximum size of the tag and length before an entry of a request. */
+const PREFIX_BYTES_MAX = 6;
+
+/** How to connect. */
+export interface ConnectOptions extends HttpOptions {
+  /** The deployment's address, such as `https://conclave.example`. In a page it may be relative, such as `/conclave`. */
+  readonly url: string | URL;
+  /**
+   * A bearer token, or a function that returns one, if the deployment requires authentication. The function is called
+   * before the first call, and again when the token is rejected.
+   */
+  readonly credential?: Credential;
+  /** How long one attempt of a call may take, in milliseconds: from 1 to 99,999,999, and 30,000 by default. */
+  readonly timeoutMs?: number;
+  /** Cancels connecting. Has no effect once the backend is connected. */
+  readonly signal?: AbortSignal;
+}
+
+/** How to make a call. */
+export interface CallOptions {
+  /** Stops waiting for the result. The call may still take effect. */
+  readonly signal?: AbortSignal;
+}
+
+/**
+ * A client that publishes and reads a deployment's envelopes. It runs in windows, workers and Node.
+ *
+ * Temporary failures are retried with the same bytes, for up to five attempts in total. Rejected requests are not
+ * retried. Calls throw {@link ConclaveError}; `publish` throws {@link PublishError}.
+ *
+ * @example
+ * ```ts
+ * const backend = await Backend.connect({ url: "https://conclave.example" });
+ * const [meta] = await backend.publish([{ kind: "group-message", data }]);
+ * for await (const { envelope } of backend.subscribe(topics.groupMessages(groupId))) console.log(envelope);
+ * ```
+ */
+export class Backend {
+  /** The deployment's base address. */
+  readonly url: string;
+  /** The deployment's configuration, as read by `connect`. */
+  readonly configuration: Configuration;
+  /** @internal */
+  readonly [CONNECTION]: Connection;
+
+  readonly #timeoutMs: number;
+  readonly #closed = new AbortController();
+
+  private constructor(connection: Connection, configuration: Configuration, timeoutMs: number) {
+    bindMembers(this);
+    this.url = connection.url;
+    this.configuration = configuration;
+    this[CONNECTION] = connection;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  /**
+   * Connects and reads the deployment's configuration. This call sends no credential.
+   *
+   * @throws {@link ConclaveError}, or the signal's reason.
+   */
+  static async connect(options: ConnectOptions): Promise<Backend> {
+    checkOptions.connect(options);
+    const { url, credential, timeoutMs = TIMEOUT_MS, signal } = (options as ConnectOptions | undefined) ?? { url: "" };
+    if (!(Number.isSafeInteger(timeoutMs) && timeoutMs > 0 && timeoutMs <= TIMEOUT_MS_MAX)) {
+      throw new ConclaveError("invalid-argument", `\`timeoutMs\` is a whole number from 1 to ${TIMEOUT_MS_MAX}.`);
+    }
+    let connection: Connection;
+    try {
+      connection = new Connection(baseAddress(url), credential, options);
+    } catch (cause) {
+      throw new ConclaveError("invalid-argument", describeError(cause), { cause });
+    }
+    const answer = await call(connection, GET_CONFIGURATION, {}, { isPublic: true, timeoutMs, signal }).catch(
+      typed("GetConfiguration"),
+    );
+    return new Backend(connection, configurationOf(answer), timeoutMs);
+  }
+
+  /**
+   * Publishes envelopes atomically and returns their metadata, in the same order. Publishing an envelope again changes
+   * nothing and returns the same metadata, so the request is retried if its response is lost.
+   *
+   * A publish is one request and is never split. If it exceeds the deployment's limits, it fails before it is sent.
+   *
+   * @throws {@link PublishError}, whose `isRefused` is true if nothing was stored, or the signal's reason.
+   */
+  async publish(envelopes: readonly Envelope[], options: CallOptions = {}): Promise<readonly EnvelopeMeta[]> {
+    checkOptions.publish(options);
+    const request = publishRequest(envelopes, this.configuration);
+    try {
+      const metas = await this.#call(PUBLISH, request, options);
+      if (metas.length === envelopes.length) return metas;
+    } catch (thrown) {
+      throw thrown instanceof CallFailure ? publishError(thrown) : thrown;
+    }
+    throw new PublishError("internal", "Publish failed: the answer is not one entry per envelope.", {
+      isRefused: false,
+    });
+  }
+
+  /**
+   * Finds out whether envelopes were stored after a publish with an unknown outcome, by reading their topics (API-290).
+   * Use it after `out-of-range`, when the same publish must not be repeated.
+   *
+   * To read less, pass a sequence id from before the publish as `after`.
+   *
+   * @throws {@link ConclaveError}, or the signal's reason.
+   */
+  async settle(
+    envelopes: readonly Envelope[],
+    options: CallOptions & { readonly after?: bigint } = {},
+  ): Promise<readonly Settlement[]> {
+    checkOptions.settle(options);
+    const { after = 0n, ...calling } = options;
+    return settle(arrayOf("envelopes", envelopes, invalid), {
+      query: (topics) =>
+        this.query(
+          topics.map((topic) => ({ topic, after })),
+          calling,
+        ),
+      newest: (topics) => this.newest(topics, calling),
+    });
+  }
+
+  /**
+   * Reads the stored envelopes of topics. Iterate the returned {@link Query}, or its `pages()`.
+   *
+   * @throws {@link ConclaveError} `invalid-argument`; iterating throws {@link ConclaveError} or the signal's reason.
+   */
+  query(topics: Topics, options: QueryOptions = {}): Query {
+    checkOptions.query(options);
+    for (const [name, value] of Object.entries({ limit: options.limit, pageSize: options.pageSize })) {
+      if (value !== undefined && !(Number.isSafeInteger(value) && value > 0)) {
+        throw new ConclaveError("invalid-argument", `\`${name}\` is a whole number of at least 1.`);
+      }
+    }
+    return new Query(parseTopics(topics), this.configuration.limits, options, async (queries, limit) =>
+      this.#call(QUERY, { queries: queries.map(cursorToWire), limit }, options).catch(typed("Query")),
+    );
+  }
+
+  /**
+   * Returns the newest envelope of each topic. Empty topics are not in the map.
+   *
+   * @throws {@link ConclaveError}, or the signal's reason.
+   */
+  async newest(
+    topics: Topics,
+    options: CallOptions & {
+      /** Returns only the metadata, without the envelopes. */
+      readonly metadataOnly?: boolean;
+    } = {},
+  ): Promise<ReadonlyMap<Topic, StoredEnvelope>> {
+    checkOptions.newest(options);
+    const { maxNewestFullTopics, maxNewestMetadataTopics, maxRequestBytes } = this.configuration.limits;
+    const includeFullEnvelope = options.metadataOnly !== true;
+    const count = includeFullEnvelope ? maxNewestFullTopics : maxNewestMetadataTopics;
+    const asked = parseTopics(topics);
+    const newest = new Map<Topic, StoredEnvelope>();
+    const ask = async (group: readonly Topic[]): Promise<void> => {
+      const request = { topics: group.map(topicToWire), includeFullEnvelope };
+      try {
+        const results = await this.#call(QUERY_NEWEST, request, options).catch(typed("QueryNewest"));
+        // Match results by topic, not by index (API-245).
+        for (const { topic, meta, envelope } of results) if (asked.has(topic)) newest.set(topic, { meta, envelope });
+      } catch (thrown) {
+        if (!(thrown instanceof ConclaveError) || thrown.code !== "out-of-range" || group.length === 1) throw thrown;
+        const half = Math.ceil(group.length / 2);
+        await ask(group.slice(0, half));
+        await ask(group.slice(half));
+      }
+    };
+    for (const group of groups(asked.keys(), count, maxRequestBytes, () => TOPIC_BYTES_MAX)) await ask(group);
+    return newest;
+  }
+
+  /**
+   * Subscribes to topics: first their stored envelopes, then new ones. See {@link Subscription}.
+   *
+   * @throws {@link ConclaveError} `invalid-argument`
+   */
+  subscribe(topics: Topics = [], options: SubscribeOptions = {}): Subscription {
+    checkOptions.subscribe(options);
+    const { signal, onRetry } = options;
+    return new Subscription(
+      this[CONNECTION],
+      this.configuration.limits,
+      topics,
+      [signal, this.#closed.signal],
+      onRetry,
+    );
+  }
+
+  /**
+   * Returns each identifier's inbox id, in order, or `undefined` if it has none. The client does not verify the answer.
+   *
+   * @throws {@link ConclaveError}, or the signal's reason.
+   */
+  async getInboxIds(
+    identifiers: readonly Identifier[],
+    options: CallOptions = {},
+  ): Promise<readonly (string | undefined)[]> {
+    checkOptions.call(options);
+    const { maxLookupIdentifiers } = this.configuration.limits;
+    const write = ({ identifier, kind }: Identifier) =>
+      sized(IdentifierSchema, { identifier, identifierKind: numberOf(IdentifierKind, kind) });
+    const entries = encodeAll("identifiers", write, ["identifier", "kind"], identifiers, invalid);
+    return this.#inGroups(GET_INBOX_IDS, entries, maxLookupIdentifiers, options, (requests) => ({ requests }));
+  }
+
+  /**
+   * Checks smart contract wallet signatures and returns a verdict for each, in order. An invalid signature does not
+   * throw.
+   *
+   * @throws {@link ConclaveError}, or the signal's reason.
+   */
+  async verifySmartContractWalletSignatures(
+    signatures: readonly WalletSignature[],
+    options: CallOptions = {},
+  ): Promise<readonly WalletVerdict[]> {
+    checkOptions.call(options);
+    const { maxScwSignatures } = this.configuration.limits;
+    const write = (signature: WalletSignature) => sized(WalletSignatureSchema, signature);
+    const entries = encodeAll("signatures", write, ["accountId", "hash", "signature"], signatures, invalid);
+    return this.#inGroups(VERIFY, entries, maxScwSignatures, options, (group) => ({ signatures: group }));
+  }
+
+  /** Returns the number of calls of each RPC, counted over all users of this connection. */
+  statistics(): Statistics {
+    return this[CONNECTION].counters.get();
+  }
+
+  /** Returns the {@link statistics} as human-readable text. The format may change. */
+  statisticsSummary(): string {
+    return summary(this.statistics());
+  }
+
+  /** Sets every count of the {@link statistics} to 0, for everyone who shares the connection. */
+  clearStatistics(): void {
+    this[CONNECTION].counters.clear();
+  }
+
+  /** Runs all waiting retries now, and checks that open streams are still alive. */
+  reconnect(): void {
+    this[CONNECTION].reconnectNow();
+  }
+
+  /** Ends every subscription. Endpoints that share the connection keep running. */
+  close(): void {
+    this.#closed.abort();
+  }
+
+  #call<Request, Response>(
+    rpc: Rpc<Request, Response>,
+    value: NoInfer<Request>,
+    { signal }: CallOptions,
+  ): Promise<Response> {
+    return call(this[CONNECTION], rpc, value, { timeoutMs: this.#timeoutMs, signal });
+  }
+
+  /** Calls an RPC in batches. The RPC must answer each entry of its request at the same index. */
+  async #inGroups<Schema extends DescMessage, Request, Answer>(
+    rpc: Rpc<Request, Answer[]>,
+    entries: readonly Sized<Schema>[],
+    count: number,
+    options: CallOptions,
+    requestOf: (group: MessageInitShape<Schema>[]) => NoInfer<Request>,
+  ): Promise<Answer[]> {
+    const method = rpc.path.slice(rpc.path.lastIndexOf("/") + 1);
+    const responses: Answer[] = [];
+    const bytesOf = ({ length }: Sized<Schema>) => length + PREFIX_BYTES_MAX;
+    for (const group of groups(entries, count, this.configuration.limits.maxRequestBytes, bytesOf)) {
+      const request = requestOf(group.map(({ message }) => message));
+      const answered = await this.#call(rpc, request, options).catch(typed(method));
+      if (answered.length !== group.length) {
+        throw new ConclaveError("internal", `${method} failed: the answer is not one entry per entry of the request.`);
+      }
+      responses.push(...answered);
+    }
+    return responses;
+  }
+}
+
+/** Makes the request of a publish. Throws if the envelopes exceed the deployment's limits. */
+function publishRequest(envelopes: readonly Envelope[], { limits }: Configuration) {
+  const { maxEnvelopeBytes, maxRequestBytes, maxPublishTopics } = limits;
+  const refuse = (what: string, index?: number) => {
+    const message = `Publish failed: ${what}. Nothing was sent, and a publish is not split: publish fewer envelopes at once.`;
+    throw new PublishError("invalid-argument", message, { isRefused: true, reason: "too-large", index });
+  };
+  const write = (envelope: Envelope) => sized(ClientEnvelopeSchema, envelopeToWire(envelope));
+  const encoded = encodeAll("envelopes", write, ["kind"], envelopes, (what, cause, index) => {
+    const reason = "malformed-payload";
+    return new PublishError("invalid-argument", `Publish failed: ${what}. Nothing was sent.`, {
+      isRefused: true,
+      reason,
+      index,
+      cause,
+    });
+  });
+  let bytes = 0;
+  for (const [index, { length }] of encoded.entries()) {
+    if (length > maxEnvelopeBytes) refuse(`envelope ${index} has ${length} bytes of ${maxEnvelopeBytes}`, index);
+    bytes += length + prefixBytes(length);
+  }
+  const named = new Set(envelopes.flatMap((envelope) => topics.of(envelope) ?? []));
+  if (bytes > maxRequestBytes) refuse(`the request has ${bytes} bytes of ${maxRequestBytes}`);
+  if (named.size > maxPublishTopics) refuse(`the request is of ${named.size} topics of ${maxPublishTopics}`);
+  return { envelopes: encoded.map(({ message }) => message) };
+}
+
+/** Creates the error for an invalid argument from a description, a cause and the entry's index. */
+type Refuse = (what: string, cause?: unknown, index?: number) => ConclaveError;
+
+const invalid: Refuse = (what, cause) => new ConclaveError("invalid-argument", `${what}. Nothing was sent.`, { cause });
+
+/** Checks that an argument is an array, because untyped callers can pass anything. */
+function arrayOf<T>(name: string, entries: readonly T[], refuse: Refuse): readonly T[] {
+  if (Array.isArray(entries)) return entries;
+  throw refuse(`\`${name}\` is not an array`);
+}
+
+/** Makes a message with its size of each entry of an array argument, after checking that it has the `needed` properties. */
+function encodeAll<Entry, Schema extends DescMessage>(
+  name: string,
+  write: (entry: Entry) => Sized<Schema>,
+  needed: readonly string[],
+  entries: readonly Entry[],
+  refuse: Refuse,
+): Sized<Schema>[] {
+  return arrayOf(name, entries, refuse).map((entry, index) => {
+    try {
+      const fields = entry as Record<string, unknown> | null | undefined;
+      const missing = needed.find((property) => (fields?.[property] ?? undefined) === undefined);
+      if (missing !== undefined) throw new TypeError(`its \`${missing}\` is missing`);
+      return write(entry);
+    } catch (cause) {
+      throw refuse(`\`${name}[${index}]\` is none: ${describeError(cause)}`, cause, index);
+    }
+  });
+}
+
+/** Returns the size of the tag and length that precede `length` bytes. */
+function prefixBytes(length: number): number {
+  let bytes = 2;
+  for (let rest = length; rest >= 0x80 && bytes < PREFIX_BYTES_MAX; rest = Math.floor(rest / 0x80)) bytes += 1;
+  return bytes;
+}
+
+/** Returns a `catch` handler that converts a failed call to a typed error. */
+function typed(method: string): (thrown: unknown) => never {
+  return (thrown) => {
+    throw thrown instanceof CallFailure ? backendError(method, thrown) : thrown;
+  };
+}

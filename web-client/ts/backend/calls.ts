@@ -1,0 +1,110 @@
+/**
+ * A call to the backend can fail for a moment, or be larger than the deployment allows. This retries unary calls, and splits them into
+ * batches that fit.
+ */
+import type { CallOptions, Connection } from "./transport/connection.js";
+import { limitDelayOf } from "./transport/details.js";
+import type { DescMessage, DescMethod, MessageInitShape, MessageShape } from "./transport/protobuf.js";
+import { delayAfter, isRetryable } from "./transport/retry.js";
+import { CallFailure, localEnd } from "./transport/status.js";
+import { decode, encode, pathOf, WireError } from "./transport/wire.js";
+
+const ATTEMPTS_MAX = 5;
+
+/** The maximum encoded size of a topic in a request, including its prefix. */
+export const TOPIC_BYTES_MAX = 40;
+
+/** A unary RPC: its path, and the codec of its messages. */
+export interface Rpc<Request, Response> {
+  readonly path: string;
+  encode(request: Request): Uint8Array;
+  /** @throws {@link WireError} */
+  decode(bytes: Uint8Array): Response;
+}
+
+/** Describes a method of a generated service. `read` converts its response, and throws a {@link WireError} to refuse it. */
+export function rpcOf<Input extends DescMessage, Output extends DescMessage, Response>(
+  method: Omit<DescMethod, "input" | "output"> & { input: Input; output: Output },
+  read: (response: MessageShape<Output>) => Response,
+): Rpc<MessageInitShape<Input>, Response> {
+  return {
+    path: pathOf(method),
+    encode: (request) => encode(method.input, request),
+    decode: (bytes) => read(decode(method.output, bytes)),
+  };
+}
+
+/**
+ * Calls an RPC, and retries retryable failures with the same bytes, for up to five attempts.
+ *
+ * @throws {@link CallFailure}, or the signal's reason.
+ */
+export async function call<Request, Response>(
+  connection: Connection,
+  rpc: Rpc<Request, Response>,
+  value: NoInfer<Request>,
+  options: CallOptions,
+): Promise<Response> {
+  const request = rpc.encode(value);
+  for (let attempt = 1; ; attempt += 1) {
+    const pause = connection.nextPause();
+    try {
+      return await send(connection, rpc, request, options);
+    } catch (thrown) {
+      if (!(thrown instanceof CallFailure) || attempt === ATTEMPTS_MAX || !isRetryable(thrown.end)) throw thrown;
+      // The connection has already waited for this limit as often as it may.
+      if (limitDelayOf(thrown.end) !== undefined) throw thrown;
+      await pause(delayAfter(attempt), options.signal);
+    }
+  }
+}
+
+/** Like {@link call}, for a caller that does its own retries. */
+export function callOnce<Request, Response>(
+  connection: Connection,
+  rpc: Rpc<Request, Response>,
+  value: NoInfer<Request>,
+  options: CallOptions,
+): Promise<Response> {
+  return send(connection, rpc, rpc.encode(value), options);
+}
+
+async function send<Response>(
+  connection: Connection,
+  rpc: Rpc<never, Response>,
+  request: Uint8Array,
+  options: CallOptions,
+): Promise<Response> {
+  const { message } = await connection.unary(rpc.path, request, options);
+  try {
+    return rpc.decode(message);
+  } catch (cause) {
+    if (!(cause instanceof WireError)) throw cause;
+    throw new CallFailure(localEnd("internal", `the answer does not decode: ${cause.message}`, cause));
+  }
+}
+
+/**
+ * Splits values, in order, into groups of at most `count` values and `bytes` encoded bytes. A larger value gets its own
+ * group.
+ */
+export function* groups<T>(
+  values: Iterable<T>,
+  count: number,
+  bytes: number,
+  bytesOf: (value: T) => number,
+): Generator<readonly T[], undefined> {
+  let group: T[] = [];
+  let used = 0;
+  for (const value of values) {
+    const length = bytesOf(value);
+    if (group.length > 0 && (group.length >= count || used + length > bytes)) {
+      yield group;
+      group = [];
+      used = 0;
+    }
+    group.push(value);
+    used += length;
+  }
+  if (group.length > 0) yield group;
+}

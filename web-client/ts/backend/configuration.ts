@@ -1,0 +1,75 @@
+/** A deployment may omit a limit from its configuration, or report it as 0. This fills in the defaults (CONF-025, CONF-071). */
+import { ConclaveError } from "../rules/errors.js";
+import { fieldsOf, safeNumber } from "./transport/wire.js";
+import type { Configuration, Limits } from "./types.js";
+
+const MIB = 1024 * 1024;
+
+/** The defaults for limits that a deployment omits or reports as 0. */
+const LIMITS: Limits = {
+  maxEnvelopeBytes: MIB,
+  maxRequestBytes: 25 * MIB,
+  maxResponseBytes: 25 * MIB,
+  maxPublishTopics: 1_000,
+  maxQueryTopics: 1_000,
+  maxQueryLimit: 1_000,
+  defaultQueryLimit: 100,
+  maxNewestMetadataTopics: 1_000,
+  maxNewestFullTopics: 100,
+  maxUpdateAdds: 100_000,
+  maxUpdateRemoves: 100_000,
+  maxStreamTopics: 100_000,
+  maxStaticTopics: 10_000,
+  maxLookupIdentifiers: 250,
+  maxScwSignatures: 100,
+  maxIdentityEntries: 256,
+  maxUpdateFramesPerSecond: 10,
+  maxUpdateBurst: 100,
+  maxPingFramesPerSecond: 10,
+  maxPingBurst: 100,
+};
+
+const RETENTION_SECONDS = 7_776_000;
+const RETENTION = {
+  groupMessageSeconds: RETENTION_SECONDS,
+  welcomeSeconds: RETENTION_SECONDS,
+  keyPackageSeconds: RETENTION_SECONDS,
+};
+const MLS = { maxGroupMembers: 250, maxInstallationsPerInbox: 10, commitLogEnabled: true };
+const AUTH = { enabled: false, keys: [], audiences: [], issuers: [], requiredScopes: [] };
+const HANDLES = { minNameLength: 3 };
+
+/** What a deployment has published, before the defaults are filled in. */
+export type Published = Partial<Configuration> & Pick<Configuration, "identifier">;
+
+/** Converts a `GetConfigurationResponse`. Its fields have the names of the API's, but some of its numbers are bigints. */
+export const publishedOf = (response: object): Published => plain(response) as Published;
+
+function plain(value: unknown): unknown {
+  if (typeof value === "bigint") return safeNumber(value);
+  if (Array.isArray(value)) return value.map(plain);
+  if (typeof value !== "object" || value === null) return value;
+  return Object.fromEntries(Object.entries(fieldsOf(value)).map(([name, field]) => [name, plain(field)]));
+}
+
+/** Uses defaults for missing values. */
+export function configurationOf(received: Published): Configuration {
+  if (received.identifier === "") {
+    throw new ConclaveError("internal", "The deployment has no identifier: what answers here is no backend.");
+  }
+  return {
+    ...(received as Configuration),
+    auth: received.auth ?? AUTH,
+    retention: filled(received.retention, RETENTION),
+    limits: filled(received.limits, LIMITS),
+    mls: filled(received.mls, MLS),
+    attachments: received.attachments,
+    handles: filled(received.handles, HANDLES),
+  };
+}
+
+/** Replaces missing and zero values with their defaults. */
+function filled<T extends object>(received: T | undefined, defaults: T): T {
+  const given = Object.entries(received ?? {}).filter(([, value]) => value !== 0 && value !== undefined);
+  return { ...defaults, ...(Object.fromEntries(given) as Partial<T>) };
+}

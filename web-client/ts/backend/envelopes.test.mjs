@@ -1,0 +1,60 @@
+// Tests the conversion between the API's envelopes and the generated messages.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { chooseSeed, seededRandom } from "../../../tests/support/random.mjs";
+import { ClientEnvelopeSchema, QueryService, ScalarType } from "./transport/protobuf.ts";
+import { decode, encode, WireError } from "./transport/wire.ts";
+import { encodeEnvelope, envelopeOf } from "./envelopes.ts";
+import { QUERY } from "./rpcs.ts";
+
+const read = (bytes) => envelopeOf(decode(ClientEnvelopeSchema, bytes));
+
+/** Returns a message with one case of each `oneof`, and most of its other fields. */
+function arbitrary(schema, draw) {
+  const valueOf = ({ message, scalar }) => {
+    if (message !== undefined) return arbitrary(message, draw);
+    if (scalar === ScalarType.BOOL) return true;
+    if (scalar === ScalarType.STRING) return `é${draw(100)}`;
+    return scalar === ScalarType.BYTES ? Uint8Array.of(draw(256)) : draw(6);
+  };
+  const fields = schema.members.map((member) => {
+    if (member.kind === "oneof") {
+      const field = member.fields[draw(member.fields.length)];
+      return [member.localName, { case: field.localName, value: valueOf(field) }];
+    }
+    if (member.fieldKind === "list") return [member.localName, [valueOf(member), valueOf(member)]];
+    return [member.localName, draw(4) === 0 ? undefined : valueOf(member)];
+  });
+  return Object.fromEntries(fields);
+}
+
+test("an envelope keeps every field of its .proto file, and no view of the response", () => {
+  const draw = seededRandom(chooseSeed());
+  for (let round = 0; round < 1_000; round += 1) {
+    const bytes = encode(ClientEnvelopeSchema, arbitrary(ClientEnvelopeSchema, draw));
+    const response = bytes.slice();
+    const envelope = read(response);
+    response.fill(0);
+    assert.deepEqual(encodeEnvelope(envelope), bytes);
+  }
+});
+
+test("an enum's value has its name in the API, or its number if this release does not know it", () => {
+  const welcome = (number) => Uint8Array.of(0x12, 4, 0x0a, 2, 0x20, number);
+  assert.equal(read(welcome(2)).wrapperAlgorithm, "xwing-mlkem-768-draft-6");
+  assert.equal(read(welcome(9)).wrapperAlgorithm, 9);
+  assert.throws(() => encodeEnvelope({ kind: "welcome", wrapperAlgorithm: "rot-13" }), TypeError);
+});
+
+test("an action that this release does not know is seen, and cannot be published", () => {
+  const update = read(Uint8Array.of(0x22, 6, 0x0a, 4, 0xfa, 0x01, 1, 0));
+  assert.deepEqual(update.actions, [{ kind: "unknown" }]);
+  assert.throws(() => encodeEnvelope(update), TypeError);
+});
+
+test("a stored envelope without metadata is refused", () => {
+  const page = (stored) => QUERY.decode(encode(QueryService.method.query.output, { envelopes: [stored] }));
+  assert.equal(page({ meta: {} }).envelopes.length, 1);
+  assert.throws(() => page({}), WireError);
+});

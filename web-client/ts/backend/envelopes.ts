@@ -1,0 +1,119 @@
+/**
+ * Apps should not depend on generated code, so the API has its own types for envelopes and topics (`types.ts`). This converts them to
+ * and from the generated messages.
+ */
+import { bytesOfHex, hexOf } from "../rules/util/hex.js";
+import {
+  ClientEnvelopeSchema,
+  type MessageInitShape,
+  WelcomePointerWrapperAlgorithm,
+  WelcomeWrapperAlgorithm,
+} from "./transport/protobuf.js";
+import type * as wire from "./transport/protobuf.js";
+import { encode, fieldsOf, nameOf, numberOf, WireError } from "./transport/wire.js";
+import { actionOf, actionToWire, noSuchKind } from "./identity_actions.js";
+import type { Envelope, EnvelopeMeta, StoredEnvelope, Topic } from "./types.js";
+
+/** Encodes a `ClientEnvelope`. Throws if the value is no envelope. */
+export const encodeEnvelope = (envelope: Envelope): Uint8Array =>
+  encode(ClientEnvelopeSchema, envelopeToWire(envelope));
+
+/** Throws if the envelope is of no known kind. `encode` and `sized` check its fields. */
+export function envelopeToWire(envelope: Envelope): MessageInitShape<typeof ClientEnvelopeSchema> {
+  switch (envelope.kind) {
+    case "group-message":
+      return { payload: { case: "groupMessage", value: envelope } };
+    case "welcome": {
+      const { installationKey, data, hpkePublicKey, welcomeMetadata } = envelope;
+      const wrapperAlgorithm = numberOf(WelcomeWrapperAlgorithm, envelope.wrapperAlgorithm);
+      const value = fieldsOf({ installationKey, data, hpkePublicKey, wrapperAlgorithm, welcomeMetadata });
+      return { payload: { case: "welcomeMessage", value: { version: { case: "v1", value } } } };
+    }
+    case "welcome-pointer": {
+      const { installationKey, welcomePointer, hpkePublicKey } = envelope;
+      const wrapperAlgorithm = numberOf(WelcomePointerWrapperAlgorithm, envelope.wrapperAlgorithm);
+      const value = fieldsOf({ installationKey, welcomePointer, hpkePublicKey, wrapperAlgorithm });
+      return { payload: { case: "welcomeMessage", value: { version: { case: "welcomePointer", value } } } };
+    }
+    case "key-package":
+      return { payload: { case: "keyPackage", value: { keyPackageTlsSerialized: envelope.keyPackage } } };
+    case "identity-update": {
+      const { inboxId, clientTimestampNs } = envelope;
+      const actions = [...(envelope.actions ?? [])].map(actionToWire);
+      return { payload: { case: "identityUpdate", value: { actions, clientTimestampNs, inboxId } } };
+    }
+    case "commit-log-entry": {
+      const value = { serializedCommitLogEntry: envelope.entry, signature: envelope.signature };
+      return { payload: { case: "commitLogEntry", value } };
+    }
+    case "sealed-commit-log-entry":
+      return { payload: { case: "sealedCommitLogEntry", value: envelope } };
+    default:
+      throw noSuchKind(envelope);
+  }
+}
+
+/** Returns `undefined` if this release does not know the envelope's kind. */
+export function envelopeOf({ payload: { case: kind, value } }: wire.ClientEnvelope): Envelope | undefined {
+  switch (kind) {
+    case "groupMessage": {
+      const signature = value.signature.length > 0 ? value.signature : undefined;
+      return { kind: "group-message", ...fieldsOf({ ...value, signature }) };
+    }
+    case "welcomeMessage": {
+      const { case: version, value: welcome } = value.version;
+      if (version === undefined) return undefined;
+      if (version === "v1") {
+        const wrapperAlgorithm = nameOf(WelcomeWrapperAlgorithm, welcome.wrapperAlgorithm);
+        return { kind: "welcome", ...fieldsOf(welcome), wrapperAlgorithm };
+      }
+      const wrapperAlgorithm = nameOf(WelcomePointerWrapperAlgorithm, welcome.wrapperAlgorithm);
+      return { kind: "welcome-pointer", ...fieldsOf(welcome), wrapperAlgorithm };
+    }
+    case "keyPackage":
+      return { kind: "key-package", keyPackage: new Uint8Array(value.keyPackageTlsSerialized) };
+    case "identityUpdate":
+      return { kind: "identity-update", ...fieldsOf(value), actions: value.actions.map(actionOf) };
+    case "commitLogEntry": {
+      const signature = value.signature && fieldsOf(value.signature);
+      return { kind: "commit-log-entry", ...fieldsOf({ entry: value.serializedCommitLogEntry, signature }) };
+    }
+    case "sealedCommitLogEntry":
+      return { kind: "sealed-commit-log-entry", ...fieldsOf(value) };
+    case undefined:
+      return undefined;
+  }
+}
+
+export function metaOf(meta: wire.EnvelopeMeta): EnvelopeMeta {
+  return {
+    sequenceId: meta.cursor?.sequenceId ?? 0n,
+    serverNs: meta.serverNs,
+    messageHash: hexOf(meta.messageHash?.hash.value ?? new Uint8Array()),
+    topic: topicOf(meta.topic),
+    expiryNs: meta.expiryNs,
+    isCommitOrProposal: meta.isCommitOrProposal,
+  };
+}
+
+/** @throws {@link WireError} */
+export function storedOf({
+  meta,
+  envelope,
+}: {
+  meta?: wire.EnvelopeMeta | undefined;
+  envelope?: wire.ClientEnvelope | undefined;
+}): StoredEnvelope {
+  if (meta === undefined) throw new WireError("an envelope has no metadata");
+  return { meta: metaOf(meta), envelope: envelope && envelopeOf(envelope) };
+}
+
+export const topicOf = (message: { topic: Uint8Array } | undefined): Topic => (message ? hexOf(message.topic) : "");
+
+export const topicToWire = (topic: Topic) => ({ topic: bytesOfHex(topic) });
+
+/** A `TopicQuery`. */
+export const cursorToWire = ({ topic, after }: { topic: Topic; after: bigint }) => ({
+  topic: topicToWire(topic),
+  cursor: after === 0n ? undefined : { sequenceId: after },
+});

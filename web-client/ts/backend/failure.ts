@@ -1,0 +1,81 @@
+/** A gRPC status alone does not tell a caller what to do. This turns a failed call into a typed error with advice (API-224, API-284). */
+import { ConclaveError, type ErrorCode, PublishError, type PublishErrorReason } from "../rules/errors.js";
+import { detailOf } from "./transport/details.js";
+import { PublishError_Reason, PublishErrorSchema } from "./transport/protobuf.js";
+import { isRetryable } from "./transport/retry.js";
+import { type CallFailure, type Code, describe, type End } from "./transport/status.js";
+import { nameOf } from "./transport/wire.js";
+
+/** The advice when the status did not come from the deployment, whatever its code. */
+const NO_ANSWER_ADVICE =
+  "Try again later. Check the address, and any proxy or login in front of the deployment, if this lasts.";
+
+/** Advice for the caller, for the codes that have any. */
+const ADVICE: Partial<Record<Code, string>> = {
+  "invalid-argument": "The same request fails again: change it.",
+  "out-of-range": "Ask for less at once.",
+  unimplemented: "The deployment does not serve this call.",
+  unauthenticated: "Connect with a credential that the deployment accepts.",
+  "permission-denied": "Ask for a credential that allows this.",
+  unavailable: "Try again later.",
+  "deadline-exceeded": "Try again later.",
+  "resource-exhausted": "Try again later.",
+  unknown: "Check the address of the deployment.",
+};
+
+const PUBLISH_ADVICE: Partial<Record<Code, string>> = {
+  aborted:
+    "The identity history has moved: read the inbox's identity topic, build the update anew on it, and publish that.",
+  "out-of-range":
+    "The same publish must not be sent again, and it may be stored: `settle` reads what became of each envelope.",
+  unavailable: "It may be stored: publish the same envelopes again, or read what became of them by `settle`.",
+  "deadline-exceeded": "It may be stored: publish the same envelopes again, or read what became of them by `settle`.",
+};
+
+/** The typed error for a call that failed. */
+export function backendError(method: string, failure: CallFailure): ConclaveError {
+  const { end } = failure;
+  const advice = end.isFromServer ? ADVICE[end.code] : end.awaitsCredential ? "Nothing was sent." : NO_ANSWER_ADVICE;
+  return new ConclaveError(codeOf(end), messageOf(method, end, advice), {
+    retryable: isRetryable(end),
+    cause: end.cause,
+  });
+}
+
+/** The typed error for a publish that failed. */
+export function publishError(failure: CallFailure): PublishError {
+  const { end } = failure;
+  const refusal = end.code === "invalid-argument" ? refusalOf(end) : undefined;
+  const advice = end.isFromServer ? (PUBLISH_ADVICE[end.code] ?? ADVICE[end.code]) : PUBLISH_ADVICE.unavailable;
+  return new PublishError(codeOf(end), messageOf("Publish", end, advice), {
+    // No other status proves that nothing was stored (API-224).
+    isRefused: end.isFromServer && (end.code === "invalid-argument" || end.code === "aborted"),
+    reason: refusal?.reason,
+    index: refusal?.index,
+    retryable: isRetryable(end),
+    cause: end.cause,
+  });
+}
+
+function codeOf({ code }: End): ErrorCode {
+  if (code === "cancelled") return "unavailable";
+  // The backend's API does not use these statuses. The message still names them.
+  return code === "ok" || code === "data-loss" || code === "failed-precondition" ? "unknown" : code;
+}
+
+function messageOf(method: string, end: End, advice: string | undefined): string {
+  return `${method} failed (${describe(end).replace(/\.$/, "")})${advice === undefined ? "" : `. ${advice}`}`;
+}
+
+interface Refusal {
+  readonly reason: PublishErrorReason;
+  readonly index: number | undefined;
+}
+
+/** Returns the `PublishError` in a status's details, if there is one and it decodes. */
+function refusalOf(end: End): Refusal | undefined {
+  const detail = detailOf(end, PublishErrorSchema);
+  if (detail === undefined) return undefined;
+  const reason = nameOf(PublishError_Reason, detail.reason);
+  return { reason: typeof reason === "number" ? "unspecified" : reason, index: detail.index };
+}

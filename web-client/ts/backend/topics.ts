@@ -1,0 +1,146 @@
+/**
+ * The backend stores each envelope in an ordered list, its *topic*, and a reader must name the topics that it wants. This builds and checks
+ * those names. A name is one kind byte and an identifier, such as a group's id (TOPIC-001).
+ */
+import { ConclaveError } from "../rules/errors.js";
+import { bytesOfHex, hexOf } from "../rules/util/hex.js";
+import { isBytes } from "../rules/util/kinds.js";
+import { PlaintextCommitLogEntrySchema } from "./transport/protobuf.js";
+import { decode } from "./transport/wire.js";
+import type { Envelope, Topic, TopicInput, Topics } from "./types.js";
+
+/** The identifier's possible lengths, indexed by kind byte. */
+const IDENTIFIER_BYTES = [[16, 32], [32], [32], [32], [16, 32]];
+/** A group id or commit log id of this length is a key, which signs every envelope of its topic. */
+const SIGNING_KEY_BYTES = 32;
+/** The kind byte of key packages, which can not be queried in pages (API-243). */
+const KEY_PACKAGE_KIND = 3;
+/** The greatest sequence id a cursor may name (API-286). */
+const SEQUENCE_ID_MAX = 2n ** 63n - 1n;
+
+/** Builds topics from identifiers, given as bytes or as hexadecimal text. */
+export const topics = {
+  /** The messages of a group, by its id of 16 or 32 bytes. */
+  groupMessages: (groupId: TopicInput): Topic => topicOf(0, groupId),
+  /** The Welcomes to an installation, by its 32-byte key. */
+  welcomes: (installationKey: TopicInput): Topic => topicOf(1, installationKey),
+  /** The identity updates of an inbox, by its 32-byte id. */
+  identityUpdates: (inboxId: TopicInput): Topic => topicOf(2, inboxId),
+  /** The key packages of an installation, by its 32-byte key. */
+  keyPackages: (installationKey: TopicInput): Topic => topicOf(3, installationKey),
+  /** The commit log of a group, by the group's 16-byte id, or by the 32-byte id of its sealed log. */
+  commitLog: (id: TopicInput): Topic => topicOf(4, id),
+  /** The bytes of a topic. */
+  bytes: (topic: Topic): Uint8Array => bytesOfHex(parseTopic(topic)),
+  /**
+   * Returns the topic that an envelope will be stored on, or `undefined` if the envelope is malformed and would be
+   * rejected.
+   */
+  of: (envelope: Envelope): Topic | undefined => topicOfEnvelope(envelope),
+} as const;
+
+function topicOf(kind: number, identifier: TopicInput): Topic {
+  return parseTopic(`0${kind}${isBytes(identifier) ? hexOf(identifier) : identifier}`);
+}
+
+/**
+ * Normalizes a topic to lowercase hexadecimal text.
+ *
+ * @throws {@link ConclaveError} `invalid-argument` if the input is not a topic.
+ */
+export function parseTopic(input: TopicInput): Topic {
+  const topic = isBytes(input) ? hexOf(input) : typeof input === "string" ? input.toLowerCase() : typeof input;
+  const lengths = IDENTIFIER_BYTES[Number.parseInt(topic.slice(0, 2), 16)];
+  if (lengths?.includes(topic.length / 2 - 1) && /^[0-9a-f]+$/.test(topic)) return topic;
+  throw new ConclaveError("invalid-argument", `"${topic}" is not a topic: make one by the functions of \`topics\``);
+}
+
+/** Whether the input is a single topic, not a cursor or a collection. */
+export function isTopicInput(input: unknown): input is TopicInput {
+  return typeof input === "string" || isBytes(input);
+}
+
+/**
+ * Returns each topic's cursor. A repeated topic gets its lowest cursor (API-242).
+ *
+ * @throws {@link ConclaveError} `invalid-argument`
+ */
+export function parseTopics(input: Topics): Map<Topic, bigint> {
+  // Untyped callers can pass anything.
+  const isObject = typeof input === "object" && input !== null;
+  const isSingle = isTopicInput(input) || (isObject && "topic" in input);
+  if (!isSingle && !(isObject && Symbol.iterator in input)) {
+    throw new ConclaveError("invalid-argument", "`topics` is neither a topic nor an iterable of topics");
+  }
+  const cursors = new Map<Topic, bigint>();
+  for (const one of isSingle ? [input] : input) {
+    const isBare = isTopicInput(one);
+    const topic = parseTopic(isBare ? one : one?.topic);
+    const after = (isBare ? undefined : one.after) ?? 0n;
+    if (typeof after !== "bigint" || after < 0n || after > SEQUENCE_ID_MAX) {
+      throw new ConclaveError("invalid-argument", `a cursor is a bigint from 0 to ${SEQUENCE_ID_MAX}`);
+    }
+    const known = cursors.get(topic);
+    if (known === undefined || after < known) cursors.set(topic, after);
+  }
+  return cursors;
+}
+
+/** Whether a topic holds key packages. */
+export function isKeyPackageTopic(topic: Topic): boolean {
+  return topic.startsWith(`0${KEY_PACKAGE_KIND}`);
+}
+
+/** Whether a topic holds the messages of a group with a 32-byte id. */
+export function isSignedGroupTopic(topic: Topic): boolean {
+  return topic.startsWith("00") && topic.length === 2 + 2 * SIGNING_KEY_BYTES;
+}
+
+function topicOfEnvelope(envelope: Envelope): Topic | undefined {
+  try {
+    switch (envelope.kind) {
+      case "group-message":
+        return topics.groupMessages(groupOfMessage(envelope.data));
+      case "welcome":
+      case "welcome-pointer":
+        return topics.welcomes(envelope.installationKey);
+      case "key-package":
+        return topics.keyPackages(signatureKeyOf(envelope.keyPackage));
+      case "identity-update":
+        return topics.identityUpdates(envelope.inboxId);
+      case "commit-log-entry": {
+        const { groupId } = decode(PlaintextCommitLogEntrySchema, envelope.entry);
+        return groupId.length === SIGNING_KEY_BYTES ? undefined : topics.commitLog(groupId);
+      }
+      case "sealed-commit-log-entry":
+        return envelope.commitLogId.length === SIGNING_KEY_BYTES ? topics.commitLog(envelope.commitLogId) : undefined;
+    }
+  } catch {
+    // Expected: the error of a parser for a malformed envelope, which has no topic.
+    return undefined;
+  }
+}
+
+/** Reads an MLSMessage's group id: the first field of a PublicMessage or PrivateMessage (RFC 9420, section 6). */
+function groupOfMessage(message: Uint8Array): Uint8Array {
+  const versionAndFormat = 4;
+  return vectorAt(message, versionAndFormat).content;
+}
+
+/** The signature key of the leaf node of a KeyPackage (RFC 9420, sections 7.2 and 10). */
+function signatureKeyOf(keyPackage: Uint8Array): Uint8Array {
+  const versionAndSuite = 4;
+  const initKey = vectorAt(keyPackage, versionAndSuite);
+  const encryptionKey = vectorAt(keyPackage, initKey.end);
+  return vectorAt(keyPackage, encryptionKey.end).content;
+}
+
+/** A variable-length vector (RFC 9420, section 2.1.2). */
+function vectorAt(bytes: Uint8Array, at: number): { content: Uint8Array; end: number } {
+  const first = bytes[at] ?? 0;
+  const lengthBytes = 1 << (first >> 6);
+  let length = first & 0x3f;
+  for (const byte of bytes.subarray(at + 1, at + lengthBytes)) length = length * 256 + byte;
+  const begin = at + lengthBytes;
+  return { content: bytes.subarray(begin, begin + length), end: begin + length };
+}

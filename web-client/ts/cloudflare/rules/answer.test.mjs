@@ -1,0 +1,12 @@
+// Which status a caller gets for an error of the agent.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { failure } from "./answer.ts";
+import { ConclaveError } from "../../rules/errors.ts";
+
+test("a refusal of the agent's own credential is not blamed on the caller, and a closed agent is worth another call", () => {
+  assert.equal(failure(new ConclaveError("unauthenticated", "")).status, 500);
+  const { status, body } = failure(new ConclaveError("closed", ""));
+  assert.deepEqual([status, body.retryable], [503, true]);
+});

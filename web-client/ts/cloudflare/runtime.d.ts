@@ -1,0 +1,18 @@
+// The parts of Cloudflare's runtime that this folder imports. This file is not in the package: an app has the runtime's own types.
+
+declare module "cloudflare:workers" {
+  export abstract class DurableObject<Env> {
+    /** @internal The generated API reference leaves it out, because an app sees the real type. */
+    protected ctx: {
+      readonly id: { readonly name?: string; toString(): string };
+      readonly exports?: object;
+      readonly storage: import("../endpoint/index.js").ObjectStorage;
+    };
+    protected env: Env;
+  }
+}
+
+declare module "*_bg.wasm" {
+  const compiled: WebAssembly.Module;
+  export default compiled;
+}

@@ -1,0 +1,25 @@
+// The background job that keeps an object from filling up, on a storage in memory.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { StoredLineage } from "./lineage.ts";
+import { Upkeep } from "./upkeep.ts";
+import { MemoryObjectStorage } from "../../../tests/support/year/object_storage.mjs";
+
+const DAY_MS = 86_400_000;
+
+test("a successor does not ask for a successor while its predecessor's store fills the object", async () => {
+  const storage = new MemoryObjectStorage();
+  const reports = [];
+  const lineage = new StoredLineage(storage);
+  storage.sql.databaseSize = 7.5e9;
+  const reportsOnDay = async (day, name, formerly) => {
+    const now = () => day * DAY_MS;
+    lineage.opened(lineage.storeFor(name, formerly), now());
+    await new Upkeep(storage, { now }, ({ code }) => reports.push(code)).slice();
+    return reports.splice(0);
+  };
+  assert.deepEqual(await reportsOnDay(1, "shop", []), ["quota-exceeded"]);
+  assert.deepEqual(await reportsOnDay(2, "shop-2", ["shop"]), []);
+  assert.deepEqual(await reportsOnDay(32, "shop-2", ["shop"]), ["quota-exceeded"]);
+});

@@ -1,0 +1,104 @@
+/**
+ * Every *view*, the object that shows one conversation in a page, needs to know the endpoint's conversations, invitations and blocks. They
+ * change seldom, and each read returns them all, so this file caches them.
+ */
+import type { Endpoint } from "../endpoint/index.js";
+import type { EndpointEvent } from "../rules/events.js";
+import type { Address, AgentAddress, Invitation } from "../rules/types.js";
+import { CoalescingTask } from "../rules/util/coalescing_task.js";
+import type { Changes } from "./changes.js";
+import { isGroup } from "./rules/address.js";
+
+export interface Listing {
+  /** Every conversation that has begun, with the number of posts that it had at least. */
+  readonly posts: ReadonlyMap<Address, number>;
+  readonly invitations: ReadonlyMap<Address, Invitation>;
+  readonly blocked: readonly AgentAddress[];
+  /** Whether the store's check is still running. Only certified posts can be read then, and strangers and blocks are left out. */
+  readonly isEarly: boolean;
+}
+
+function differs(before: Listing, after: Listing, address: Address): boolean {
+  return (
+    before.posts.get(address) !== after.posts.get(address) ||
+    before.invitations.get(address)?.isWaiting !== after.invitations.get(address)?.isWaiting ||
+    // A block holds for all devices of a user, so it can concern any conversation of two.
+    (!isGroup(address) && before.blocked.join() !== after.blocked.join())
+  );
+}
+
+async function listingOf(endpoint: Endpoint): Promise<Listing> {
+  const { early } = endpoint;
+  if (early?.phase === "checking") return { posts: early.posts, invitations: new Map(), blocked: [], isEarly: true };
+  const [conversations, invitations, contacts] = await Promise.all([
+    endpoint.conversations(),
+    endpoint.invitations(),
+    endpoint.contacts(),
+  ]);
+  return {
+    posts: new Map(conversations.map(({ address, posts }) => [address, posts])),
+    invitations: new Map(invitations.map((invitation) => [invitation.address, invitation])),
+    blocked: contacts.flatMap(({ agent, standing }) => (standing === "blocked" ? [agent] : [])),
+    isEarly: false,
+  };
+}
+
+export class Catalog {
+  readonly #endpoint: Endpoint;
+  readonly #changes: Changes;
+  readonly #reads = new CoalescingTask(() => this.#read());
+  #listing: Listing | undefined;
+  /**
+   * - `unused`: nobody has asked for the listing, so no event causes a read.
+   * - `stale`: a read is running, or the last one has failed.
+   */
+  #phase: "unused" | "stale" | "current" = "unused";
+
+  constructor(endpoint: Endpoint, changes: Changes) {
+    this.#endpoint = endpoint;
+    this.#changes = changes;
+  }
+
+  /** The cached listing, after the refreshes that have been asked for. */
+  async get(): Promise<Listing> {
+    await this.#reads.idle();
+    const listing = this.#phase === "current" ? this.#listing : undefined;
+    const isOver = listing?.isEarly && this.#endpoint.early?.phase !== "checking";
+    return listing && !isOver ? listing : this.#reads.run();
+  }
+
+  /** Like `get`, but waits until the endpoint is open, so the listing is never early. */
+  async whole(): Promise<Listing> {
+    await this.#endpoint.early?.opened;
+    return this.get();
+  }
+
+  /** Reads the store again, and reports the conversations that differ. The next `get` repeats a read that has failed. */
+  async refresh(): Promise<void> {
+    await this.#reads.run().catch(this.#endpoint.log.onFailure("listing the conversations"));
+  }
+
+  /** Refreshes the listing if this event of the endpoint has made it out of date. */
+  take(event: EndpointEvent): void {
+    if (this.#phase !== "unused" && this.#isOutdatedBy(event)) void this.refresh();
+  }
+
+  #isOutdatedBy(event: EndpointEvent): boolean {
+    if (event.kind === "contacts" || event.kind === "invitation" || event.kind === "missed") return true;
+    if (event.kind !== "post" && event.kind !== "conversation") return false;
+    if (!this.#listing?.posts.has(event.address)) return true;
+    // An own post ends an invitation.
+    const isOwn = event.kind === "post" && event.author === this.#endpoint.address;
+    return isOwn && this.#listing.invitations.has(event.address);
+  }
+
+  async #read(): Promise<Listing> {
+    const before = this.#listing;
+    this.#phase = "stale";
+    const after = await listingOf(this.#endpoint);
+    this.#listing = after;
+    this.#phase = "current";
+    if (before !== undefined) this.#changes.report((address) => differs(before, after, address), "history");
+    return after;
+  }
+}

@@ -1,0 +1,74 @@
+/**
+ * A "yes" is evidence only if it says what its author had seen. So this file adds a *context* to what a person sends: the time, and the
+ * last post that she was shown. It then writes the post to the engine's outbox, which survives a crash.
+ */
+import { withContext } from "../rules/content/context.js";
+import { parseContent } from "../rules/content/parse.js";
+import { readContext } from "../rules/content/read.js";
+import { ConclaveError, invalidOptions } from "../rules/errors.js";
+import type { Address, Content, SentPost } from "../rules/types.js";
+import { abortable } from "../rules/util/abort.js";
+import { isBlob } from "../rules/util/kinds.js";
+import { optionCheck } from "../rules/util/options.js";
+import type { Roster } from "./roster.js";
+import { afterOf } from "./rules/rows.js";
+import type { Row } from "./rules/types.js";
+import type { Services } from "./services.js";
+import type { ConversationSendOptions } from "./types.js";
+
+const checkOptions = /* @__PURE__ */ optionCheck<ConversationSendOptions>({
+  files: true,
+  replyTo: true,
+  shown: true,
+  signal: true,
+  onProgress: true,
+});
+
+/** The parts that the app has given, without a context: the view writes its own. */
+function bodyOf(content: string | Content, hasFiles: boolean): Content {
+  const parts = content === "" && hasFiles ? [] : parseContent(content);
+  const body = readContext(parts) === undefined ? parts : parts.slice(0, -1);
+  if (body.length > 0 || hasFiles) return body;
+  throw new ConclaveError("content-invalid", "the post has neither a part nor a file");
+}
+
+export class Composer {
+  readonly #services: Services;
+  readonly #address: Address;
+  readonly #roster: Roster;
+
+  constructor(services: Services, address: Address, roster: Roster) {
+    this.#services = services;
+    this.#address = address;
+    this.#roster = roster;
+  }
+
+  /** `lastShown` are the rows that count as shown, unless the options have others. */
+  async send(
+    content: string | Content,
+    options: ConversationSendOptions,
+    lastShown: readonly Row[],
+  ): Promise<SentPost> {
+    checkOptions(options);
+    const { endpoint, writer, unsent } = this.#services;
+    const { shown = lastShown, replyTo, signal, onProgress } = options;
+    if (isBlob(options.files)) throw invalidOptions("`files` is a list, such as `[file]`");
+    if (!Array.isArray(shown)) throw invalidOptions("`shown` is a list of rows");
+    const files = Array.from(options.files ?? []);
+    const body = [...bodyOf(content, files.length > 0)];
+    const after = afterOf(shown, endpoint.address);
+    // Only this post waits for its files. Without files nothing is awaited, so posts keep the order of their calls.
+    if (files.length > 0) {
+      await abortable(this.#roster.checkPosting(), signal);
+      body.push(...(await Promise.all(files.map((file) => endpoint.attach(file, { signal, onProgress })))));
+    }
+    const stored = unsent.run(this.#address, async () => {
+      await abortable(this.#roster.checkPosting(), signal);
+      const at = await endpoint.checkedNow();
+      signal?.throwIfAborted();
+      const post = withContext(body, { at, after, ...(replyTo && { replyTo: replyTo.hash }) });
+      return writer.write(this.#address, post);
+    });
+    return writer.track(stored);
+  }
+}

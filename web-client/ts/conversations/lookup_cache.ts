@@ -1,0 +1,98 @@
+/**
+ * A cache for Registry lookups, with a timeout, so that a slow or unreachable Registry cannot keep a conversation from rendering.
+ *
+ * Concurrent readers share one lookup. After the timeout they get `undefined`, and `onChange` fires when the late result arrives. A
+ * timeout or a failure starts a cooldown. A failed lookup is not repeated while the endpoint is offline, which a retired device is for good.
+ */
+import type { Log } from "../rules/log/log.js";
+import { Deferred } from "../rules/util/deferred.js";
+import type { Clock, Endpoint } from "../endpoint/index.js";
+
+/** How long a reader waits. The timeout during a cooldown is only long enough for a result from the local store. */
+const TIMEOUT_MS = { usual: 3_000, inCooldown: 100 };
+/** The length of a cooldown. A failed lookup is not repeated before its cooldown ends. */
+const COOLDOWN_MS = 10_000;
+const ENTRIES_MAX = 65_536;
+
+export class LookupCache {
+  readonly #results = new Map<string, Promise<unknown>>();
+  readonly #log: Log;
+  readonly #clock: Clock;
+  readonly #isOffline: () => boolean;
+  readonly #onChange: (key: string) => void;
+  readonly #cooldowns = new Set<() => void>();
+  /** The retries whose cooldown has ended offline. */
+  readonly #postponed: (() => void)[] = [];
+  #isClosed = false;
+
+  /** `onChange` gets the key of a lookup whose readers got `undefined`, and should read again. */
+  constructor(endpoint: Pick<Endpoint, "log" | "clock" | "state">, onChange: (key: string) => void) {
+    this.#log = endpoint.log;
+    this.#clock = endpoint.clock;
+    this.#isOffline = () => endpoint.state.connection.state === "offline";
+    this.#onChange = onChange;
+  }
+
+  get size(): number {
+    return this.#results.size;
+  }
+
+  /** Returns the cached result, or calls `lookUp`. `undefined` means that there is no result yet. */
+  get<T>(key: string, lookUp: () => Promise<T>): Promise<T | undefined> {
+    if (this.#results.size >= ENTRIES_MAX) this.#results.clear();
+    if (!this.#results.has(key)) this.#lookUp(key, lookUp);
+    return this.#results.get(key) as Promise<T | undefined>;
+  }
+
+  /** Invalidates the entries whose keys begin with `prefix`. */
+  forget(prefix: string): void {
+    for (const key of this.#results.keys()) if (key.startsWith(prefix)) this.#results.delete(key);
+  }
+
+  /** The endpoint is online again. */
+  resume(): void {
+    for (const retry of this.#postponed.splice(0)) retry();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const cancel of this.#cooldowns) cancel();
+  }
+
+  #lookUp(key: string, lookUp: () => Promise<unknown>): void {
+    const { promise, resolve } = new Deferred<unknown>();
+    this.#results.set(key, promise);
+    let isLate = false;
+    const giveUp = (): void => {
+      isLate = true;
+      resolve(undefined);
+      this.#startCooldown(() => undefined);
+    };
+    const cancel = this.#clock.startTimer(giveUp, this.#cooldowns.size > 0 ? TIMEOUT_MS.inCooldown : TIMEOUT_MS.usual);
+    const replace = (result: Promise<unknown> | undefined): void => {
+      if (this.#results.get(key) !== promise) return;
+      if (result === undefined) this.#results.delete(key);
+      else this.#results.set(key, result);
+      this.#onChange(key);
+    };
+    const lookup = lookUp().finally(cancel);
+    lookup.then(
+      (result) => (isLate ? replace(lookup) : resolve(result)),
+      (error: unknown) => {
+        this.#log.failed("looking up a user", error);
+        resolve(undefined);
+        const retry = (): void => replace(undefined);
+        this.#startCooldown(() => (this.#isOffline() ? this.#postponed.push(retry) : retry()));
+      },
+    );
+  }
+
+  #startCooldown(then: () => void): void {
+    if (this.#isClosed) return;
+    const cancel = this.#clock.startTimer(() => {
+      this.#cooldowns.delete(cancel);
+      then();
+    }, COOLDOWN_MS);
+    this.#cooldowns.add(cancel);
+  }
+}

@@ -1,0 +1,158 @@
+/**
+ * A page shows each post under the name of a user, but its author is one of her devices, and the page must not wait long for the Registry.
+ * So this cache says whose device each member is, and whether it *counts*: whether it is neither retired, suspended nor waiting to be
+ * accepted.
+ */
+import type { Endpoint } from "../endpoint/index.js";
+import { looksLikeDevice } from "../rules/addresses.js";
+import type { EndpointEvent } from "../rules/events.js";
+import { errorFields } from "../rules/log/line.js";
+import type { Address, AgentAddress, Party, UserAddress } from "../rules/types.js";
+import { abortable } from "../rules/util/abort.js";
+import { type Directory, ErasedUser } from "../users/directory.js";
+import type { Judge } from "../users/judge.js";
+import { checkDevice, checkOf, type DeviceCheck } from "../users/rules/judgement.js";
+import { watchLists } from "../users/watch_lists.js";
+import type { Changes } from "./changes.js";
+import { LookupCache } from "./lookup_cache.js";
+import { agentsIn, isGroup, membersOf } from "./rules/address.js";
+import { type Member, partyOfMember } from "./rules/membership.js";
+import type { ShownPost } from "./rules/rows.js";
+
+/** How long `lookUp` makes its caller wait. */
+const LOOKUP_LIMIT = { ms: 3_000, late: () => new Error("the Registry has not answered yet") };
+
+/** Each key of the cache begins with the device that it is about. */
+const keyOf = (agent: AgentAddress, ...question: unknown[]): string => `${agent} ${question.join(" ")}`;
+
+export class People {
+  readonly #endpoint: Endpoint;
+  readonly #directory: Directory;
+  readonly #judge: Judge;
+  readonly #changes: Changes;
+  readonly #cache: LookupCache;
+  /** The devices that the cache may have answers about. */
+  readonly #devices = new Map<UserAddress, Set<AgentAddress>>();
+
+  constructor(endpoint: Endpoint, directory: Directory, judge: Judge, changes: Changes) {
+    this.#endpoint = endpoint;
+    this.#directory = directory;
+    this.#judge = judge;
+    this.#changes = changes;
+    this.#cache = new LookupCache(endpoint, (key) => this.#report((agent) => key.startsWith(keyOf(agent))));
+  }
+
+  /** Follows the stored device lists, which any tab may write, until the endpoint closes. */
+  start(): void {
+    const forget = (user: UserAddress): void => {
+      const devices = this.#devices.get(user) ?? new Set();
+      for (const agent of devices) this.#cache.forget(keyOf(agent));
+      this.#report((agent) => devices.has(agent));
+    };
+    watchLists(this.#endpoint, this.#directory, forget, () => this.#cache.size > 0 || this.#devices.size > 0);
+    void this.#endpoint.closed.then(() => this.#cache.close());
+  }
+
+  take(event: EndpointEvent): void {
+    if (event.kind === "connection" && event.state === "online") this.#cache.resume();
+  }
+
+  /** The members of a conversation, by the stored lists. Only a device that is in none of them is looked up. */
+  membersOf(address: Address): Promise<Member[]> {
+    return Promise.all(membersOf(address, this.#endpoint.address).map((agent) => this.#member(agent)));
+  }
+
+  /** An agent's user, or the agent if it has none. */
+  async partyOf(agent: AgentAddress): Promise<Party> {
+    return partyOfMember(await this.#member(agent));
+  }
+
+  /** Whether the stored lists say that every other device of a conversation counts. Nothing more can be known during the store's check. */
+  async areStoredAsOk(address: Address): Promise<boolean> {
+    const isOk = async (agent: AgentAddress): Promise<boolean> => {
+      const user = await this.#directory.storedUserOf(agent);
+      const devices = user && (await this.#directory.stored(user));
+      return checkDevice(devices?.find((device) => device.agent === agent)) === "ok";
+    };
+    const others = agentsIn(address).filter((agent) => agent !== this.#endpoint.address && looksLikeDevice(agent));
+    return (await Promise.all(others.map(isOk))).every(Boolean);
+  }
+
+  /** Whether the other member of two is one of the `blocked` agents, or another device of its user. A larger group is never blocked. */
+  async isBlocked(address: Address, blocked: readonly AgentAddress[]): Promise<boolean> {
+    if (isGroup(address)) return false;
+    if (blocked.includes(address)) return true;
+    if (!looksLikeDevice(address)) return false;
+    const party = await this.partyOf(address);
+    for (const other of blocked) if ((await this.partyOf(other)) === party) return true;
+    return false;
+  }
+
+  /**
+   * Asks the Registry about these agents, unless the stored answers are younger than `maxAgeMs`. Resolves after three seconds at the
+   * latest. It never rejects: a failure leaves the stored lists as they are.
+   */
+  async lookUp(agents: readonly AgentAddress[], maxAgeMs: number): Promise<void> {
+    const { address, clock, log } = this.#endpoint;
+    const devices = agents.filter((agent) => agent !== address && looksLikeDevice(agent));
+    if (devices.length === 0) return;
+    const lookUp = async (agent: AgentAddress): Promise<void> => {
+      await this.#read(agent, maxAgeMs).catch(log.onFailure("looking up a device", { device: agent }));
+      // The event about the stored list may come after the caller's next read.
+      this.#cache.forget(keyOf(agent, "member"));
+    };
+    await clock
+      .withDeadline(LOOKUP_LIMIT, undefined, (signal) => abortable(Promise.all(devices.map(lookUp)), signal))
+      .catch((error: unknown) => log.debug("stored devices used", errorFields(error)));
+  }
+
+  /** Returns the posts whose device does not count. If one post of a device counts, then so do its earlier ones. */
+  async check(address: Address, posts: readonly ShownPost[]): Promise<Map<ShownPost, DeviceCheck>> {
+    const checks = new Map<ShownPost, DeviceCheck>();
+    // The last certified post is checked even after an announced one, because only its check is stored for later.
+    const cleared = { certified: new Set<AgentAddress>(), announced: new Set<AgentAddress>() };
+    for (const post of posts.toReversed()) {
+      const authors = "position" in post ? cleared.certified : cleared.announced;
+      if (authors.has(post.author)) continue;
+      const check = await this.#check(address, post);
+      if (check === "ok") authors.add(post.author);
+      else checks.set(post, check);
+    }
+    return checks;
+  }
+
+  async #check(address: Address, post: ShownPost): Promise<DeviceCheck> {
+    if (post.author === this.#endpoint.address) return "ok";
+    const { user, device } = await this.#member(post.author);
+    // The judge may have to write, which waits for the store's check. Until then, `areStoredAsOk` has chosen what is shown.
+    if (user === undefined || this.#endpoint.early?.phase === "checking") return device;
+    const key = keyOf(post.author, post.hash, "position" in post && post.position);
+    // Until the Registry has answered, the stored list decides.
+    return (await this.#cache.get(key, () => this.#judge.check(address, post)))?.device ?? device;
+  }
+
+  async #member(agent: AgentAddress): Promise<Member> {
+    const endpoint = this.#endpoint;
+    if (agent === endpoint.address)
+      return { agent, user: endpoint.user, device: endpoint.state.connection.isRetired ? "retired" : "ok" };
+    if (!looksLikeDevice(agent)) return { agent, user: undefined, device: "ok" };
+    const member = await this.#cache.get(keyOf(agent, "member"), () => this.#read(agent, Infinity));
+    return member ?? { agent, user: undefined, device: checkOf({ kind: "unknown", asks: this.#directory.asks }) };
+  }
+
+  async #read(agent: AgentAddress, maxAgeMs: number): Promise<Member> {
+    try {
+      const device = await this.#directory.deviceOf(agent, maxAgeMs);
+      if (device === undefined) return { agent, user: undefined, device: "ok" };
+      this.#devices.set(device.user, (this.#devices.get(device.user) ?? new Set()).add(agent));
+      return { agent, user: device.user, device: checkDevice(device) };
+    } catch (thrown) {
+      if (thrown instanceof ErasedUser) return { agent, user: undefined, device: "retired" };
+      throw thrown;
+    }
+  }
+
+  #report(hasChanged: (agent: AgentAddress) => boolean): void {
+    this.#changes.report((address) => agentsIn(address).some(hasChanged));
+  }
+}

@@ -1,0 +1,62 @@
+/**
+ * One conversation can be written in several ways, such as `agent:bob`, `group:bob` and `group:bob,alice`. This file gives each the
+ * forms that the endpoint reports and that members share (the conversation specification, "Addresses and membership"). Does no I/O.
+ */
+import { isAgentName } from "../../rules/addresses.js";
+import { ConclaveError } from "../../rules/errors.js";
+import type { Address, AgentAddress, GroupAddress } from "../../rules/types.js";
+import type { ConversationAddresses } from "./types.js";
+
+const MEMBERS_MAX = 32;
+
+export const isGroup = (address: string): address is GroupAddress => address.startsWith("group:");
+
+const namesIn = (address: string): string[] => address.slice(address.indexOf(":") + 1).split(",");
+
+/** The agents that an address spells out. */
+export const agentsIn = (address: Address): AgentAddress[] => namesIn(address).map((name) => `agent:${name}` as const);
+
+/** Every member of the conversation at an address, sorted. */
+export const membersOf = (address: Address, own: AgentAddress): AgentAddress[] =>
+  [...new Set([own, ...agentsIn(address)])].sort();
+
+export const groupOf = (agents: readonly AgentAddress[]): GroupAddress => `group:${agents.flatMap(namesIn).join()}`;
+
+/** Both forms of the conversation at an address, however that is written. */
+export function addressesOf(written: Address, own: AgentAddress): ConversationAddresses {
+  const members = membersOf(written, own);
+  const sharedAddress = groupOf(members);
+  const other = members.length === 2 ? members.find((member) => member !== own) : undefined;
+  return { address: other ?? sharedAddress, sharedAddress };
+}
+
+/** @throws {@link ConclaveError} `invalid-address` unless there are 2 to 32 members, with the own agent. */
+export function checkSize(members: number): void {
+  if (members < 2) throw new ConclaveError("invalid-address", "a conversation needs a member besides yourself");
+  if (members > MEMBERS_MAX)
+    throw new ConclaveError("invalid-address", `a conversation has at most ${MEMBERS_MAX} members, and not ${members}`);
+}
+
+/** Whether a value is `agent:` and a name that the Registry can give. */
+export const isAgentAddress = (value: unknown): value is AgentAddress =>
+  typeof value === "string" && value.startsWith("agent:") && isAgentName(value.slice("agent:".length));
+
+/** Shows a caller's mistake in an error, at a bounded length. */
+export const quoted = (value: unknown): string =>
+  typeof value === "string" ? JSON.stringify(value.slice(0, 64)) : `a value of the type ${typeof value}`;
+
+/** @throws {@link ConclaveError} `invalid-address` */
+export function parseAddress(value: unknown, own: AgentAddress): Address {
+  if (!isAgentAddress(value) && !(typeof value === "string" && isGroup(value))) {
+    const advice = "Use `agent:NAME` or `group:NAME,NAME`. For users, `addressWith` finds the address";
+    throw new ConclaveError("invalid-address", `${quoted(value)} is not the address of a conversation. ${advice}`);
+  }
+  checkSize(membersOf(value, own).length);
+  const seen = new Set<string>();
+  for (const name of namesIn(value)) {
+    if (!isAgentName(name)) throw new ConclaveError("invalid-address", `${quoted(name)} is not an agent's name`);
+    if (seen.has(name)) throw new ConclaveError("invalid-address", `the group names ${name} twice`);
+    seen.add(name);
+  }
+  return value;
+}

@@ -1,0 +1,34 @@
+/**
+ * A page may show many conversations, each through a *view*, and each view would otherwise repeat the same reads. They share these caches
+ * and queues.
+ */
+import type { Endpoint } from "../endpoint/index.js";
+import type { Address } from "../rules/types.js";
+import type { KeyedQueue } from "../rules/util/keyed_queue.js";
+import type { PostWriter } from "../endpoint/posts/writer.js";
+import type { Directory } from "../users/directory.js";
+import type { Catalog } from "./catalog.js";
+import type { Changes } from "./changes.js";
+import type { Histories } from "./histories.js";
+import type { People } from "./people.js";
+import type { Unread } from "./unread.js";
+
+export interface Services {
+  readonly endpoint: Endpoint;
+  /** Each user's devices. */
+  readonly directory: Directory;
+  readonly writer: PostWriter;
+  /** Tells the views which conversations to read again. */
+  readonly changes: Changes;
+  /** The endpoint's conversations, invitations and blocks. */
+  readonly catalog: Catalog;
+  /** The latest reads of the histories. */
+  readonly histories: Histories;
+  /** Whose device each member is, and its state. */
+  readonly people: People;
+  readonly unread: Unread;
+  /** The posts that are not stored yet, in the order of their calls. */
+  readonly unsent: KeyedQueue<Address>;
+  /** Aborts when the endpoint has ended. */
+  readonly closed: AbortSignal;
+}

@@ -1,0 +1,238 @@
+/**
+ * All tabs must agree on which posts a person has read. So reading a post acknowledges its *delivery*, its entry in the inbox that the tabs
+ * share, and this file keeps an index of the other deliveries by conversation.
+ *
+ * A person can also read a post before it is certified, when it has no delivery yet. The hashes of such posts are stored, and their
+ * deliveries are acknowledged when they arrive. An open page reads nearly every post that early, so `see` first waits for the delivery.
+ */
+import type { Endpoint } from "../endpoint/index.js";
+import type { EndpointEvent } from "../rules/events.js";
+import type { Address } from "../rules/types.js";
+import { CoalescingTask } from "../rules/util/coalescing_task.js";
+import { Deferred } from "../rules/util/deferred.js";
+import { inParallel } from "../rules/util/in_parallel.js";
+import { KeyedQueue } from "../rules/util/keyed_queue.js";
+import { PromiseCache } from "../rules/util/promise_cache.js";
+import { SEEN, seenKey } from "../rules/view_keys.js";
+import type { InboxCursor, PostReader } from "../endpoint/posts/reader.js";
+import { ALL, type Changes, only } from "./changes.js";
+import { uncertifiedIn } from "./rules/rows.js";
+import type { Arrival, ReadMarks } from "./rules/unread.js";
+
+/** The most hashes that are stored for one conversation. */
+const SEEN_MAX = 2_048;
+/** The newest hashes are always kept, because another tab may know of posts that this one does not. */
+const SEEN_KEPT = 8;
+/** For how many conversations the stored hashes are cached. */
+const SEEN_CACHED = 32;
+/** How long a read post that is being certified may take before its hash is stored. */
+const CERTIFYING_MS = 1_000;
+
+/** A delivery without its content. */
+export interface Unacknowledged extends Arrival {
+  readonly id: string;
+  readonly address: Address;
+  acknowledge(): Promise<void>;
+}
+
+export class Unread {
+  readonly #endpoint: Endpoint;
+  readonly #reader: PostReader;
+  readonly #changes: Changes;
+  readonly #reads = new CoalescingTask(() => this.#readInbox());
+  /** Each write causes a read, and a read may acknowledge. Side by side, the writes of a conversation would repeat each other's calls. */
+  readonly #writes = new KeyedQueue<Address>();
+  readonly #seen = new PromiseCache<Address, ReadonlySet<string>>(SEEN_CACHED);
+  /** The hashes of each running call of `see`. They count as read in this tab already. */
+  readonly #seeing = new Set<readonly string[]>();
+  /** Whether the last call of `see` has failed. A page marks what it shows as unread, so showing the next as read early would loop. */
+  #hasFailed = false;
+  #index: InboxIndex;
+  /** The read of the inbox since which no post was certified. */
+  #latestRead: Promise<InboxIndex> | undefined;
+
+  constructor(endpoint: Endpoint, reader: PostReader, changes: Changes) {
+    this.#endpoint = endpoint;
+    this.#reader = reader;
+    this.#changes = changes;
+    this.#index = new InboxIndex(reader.cursor());
+  }
+
+  take(event: EndpointEvent): void {
+    if (event.kind === "acknowledgment") this.#remove(event.id);
+    if (event.kind === "value" && event.key.startsWith(SEEN)) {
+      const affected = (address: Address): boolean => seenKey(address) === event.key;
+      this.#seen.invalidate(affected);
+      this.#changes.report(affected);
+    }
+    if (event.kind === "missed") {
+      this.#seen.invalidate(ALL);
+      this.#index = new InboxIndex(this.#reader.cursor());
+    }
+  }
+
+  /** The inbox may have new deliveries. */
+  invalidate(): void {
+    this.#latestRead = undefined;
+  }
+
+  /** Returns the marks of one conversation. `hasPending` says whether it has uncertified posts. */
+  async marksOf(address: Address, hasPending: boolean): Promise<ReadMarks<Unacknowledged>> {
+    // First, because a call of `see` may end while this waits.
+    const seeing = [...this.#seeing].flat();
+    const deliveries = (await this.#currentIndex()).of(address);
+    if (deliveries.length === 0 && !hasPending) return { deliveries, seen: new Set() };
+    const { state, conversationCache, log } = this.#endpoint;
+    const seen = await this.#seenIn(address);
+    const isDue = deliveries.some(({ hash }) => seen.has(hash));
+    // If this fails, the next read tries again. In a Durable Object, which alone has a `conversationCache`, only the `Server` acknowledges.
+    if (isDue && !state.connection.isReadOnly && conversationCache === undefined)
+      this.#writes.join(address, () => this.#acknowledgeSeen(address)).catch(log.onFailure("acknowledging posts"));
+    return { deliveries, seen: new Set([...seen, ...seeing]) };
+  }
+
+  acknowledge(address: Address, deliveries: readonly Unacknowledged[]): Promise<void> {
+    return this.#writes.run(address, () => this.#acknowledge(deliveries));
+  }
+
+  /** Marks posts as read that may not be certified yet. */
+  async see(address: Address, hashes: readonly string[]): Promise<void> {
+    if (hashes.length === 0) return;
+    const isOptimistic = !this.#hasFailed;
+    if (isOptimistic) {
+      this.#seeing.add(hashes);
+      this.#changes.report(only(address));
+    }
+    try {
+      await this.#whileCertifying(new Set(hashes));
+      await this.#writes.run(address, () => this.#storeSeen(address, new Set(hashes)));
+      this.#hasFailed = false;
+    } catch (thrown) {
+      this.#hasFailed = true;
+      if (isOptimistic) this.#changes.report(only(address));
+      throw thrown;
+    } finally {
+      this.#seeing.delete(hashes);
+    }
+  }
+
+  /** Waits while the members sign or store one of these posts, but not for an author who is away. */
+  async #whileCertifying(hashes: ReadonlySet<string>): Promise<void> {
+    const endpoint = this.#endpoint;
+    const isCertifying = (): boolean =>
+      endpoint.state.posts.some(({ hash, stage }) => stage !== "sent" && hashes.has(hash));
+    if (!isCertifying()) return;
+    const { promise, resolve } = new Deferred();
+    const cancelTimer = endpoint.clock.startTimer(resolve, CERTIFYING_MS);
+    const stopWatching = this.#changes.watch(() => isCertifying() || resolve());
+    await promise;
+    cancelTimer();
+    stopWatching();
+  }
+
+  /** Acknowledges the posts that have a delivery by now, and stores the hashes of the others. */
+  async #storeSeen(address: Address, hashes: ReadonlySet<string>): Promise<void> {
+    const { pending, preview } = uncertifiedIn(this.#endpoint.state, address);
+    const uncertified = [...pending, ...preview];
+    const deliveries = (await this.#currentIndex()).of(address);
+    const isRead = ({ hash }: { readonly hash: string }): boolean => hashes.has(hash);
+    const announced = uncertified.filter(isRead).map(({ hash }) => hash);
+    const open = new Set([...uncertified, ...deliveries].map(({ hash }) => hash));
+    if (announced.length > 0)
+      await this.#endpoint.values.update<string[]>(seenKey(address), (seen = []) => {
+        const needed = seen.filter((hash, at) => open.has(hash) || at >= seen.length - SEEN_KEPT);
+        return [...new Set([...needed, ...announced])].slice(-SEEN_MAX);
+      });
+    await this.#acknowledge(deliveries.filter(isRead));
+  }
+
+  #seenIn(address: Address): Promise<ReadonlySet<string>> {
+    return this.#seen.get(address, async () => new Set(await this.#endpoint.values.get<string[]>(seenKey(address))));
+  }
+
+  async #acknowledgeSeen(address: Address): Promise<void> {
+    const seen = await this.#seenIn(address);
+    await this.#acknowledge(this.#index.of(address).filter(({ hash }) => seen.has(hash)));
+  }
+
+  /** Those that reach the engine together share a commit. */
+  async #acknowledge(deliveries: readonly Unacknowledged[]): Promise<void> {
+    if (deliveries.length === 0) return;
+    // After missed events the index is empty until it is read again.
+    const index = await this.#currentIndex();
+    await inParallel(deliveries.values(), async ({ id, acknowledge }) => {
+      if (!index.has(id)) return;
+      await this.#reader.acknowledge({ acknowledge });
+      this.#remove(id);
+    });
+  }
+
+  #remove(id: string): void {
+    const address = this.#index.remove(id);
+    if (address !== undefined) this.#changes.report(only(address));
+  }
+
+  #currentIndex(): Promise<InboxIndex> {
+    if (this.#latestRead === undefined) {
+      this.#latestRead = this.#reads.run();
+      // Expected: the error that the caller gets.
+      this.#latestRead.catch(() => this.invalidate());
+    }
+    return this.#latestRead;
+  }
+
+  async #readInbox(): Promise<InboxIndex> {
+    const index = this.#index;
+    await index.read();
+    return index;
+  }
+}
+
+/** The deliveries that have been read from the inbox. */
+class InboxIndex {
+  readonly #cursor: InboxCursor;
+  readonly #byAddress = new Map<Address, Map<string, Unacknowledged>>();
+  readonly #addresses = new Map<string, Address>();
+  /** The ids that were removed during the running read, whose page may still have them. */
+  #removed: Set<string> | undefined;
+
+  constructor(cursor: InboxCursor) {
+    this.#cursor = cursor;
+  }
+
+  /** Adds the deliveries that have arrived since the last call. Make one call at a time. */
+  async read(): Promise<void> {
+    const removed = (this.#removed = new Set());
+    try {
+      for await (const { id, message, acknowledge } of this.#cursor.read({ inPages: true })) {
+        const { address, author, hash } = message;
+        if (!removed.has(id)) this.#add({ id, address, author, hash, acknowledge });
+      }
+    } finally {
+      this.#removed = undefined;
+    }
+  }
+
+  has(id: string): boolean {
+    return this.#addresses.has(id);
+  }
+
+  of(address: Address): Unacknowledged[] {
+    return [...(this.#byAddress.get(address)?.values() ?? [])];
+  }
+
+  #add(delivery: Unacknowledged): void {
+    const { id, address } = delivery;
+    this.#byAddress.set(address, (this.#byAddress.get(address) ?? new Map()).set(id, delivery));
+    this.#addresses.set(id, address);
+  }
+
+  /** Returns the delivery's conversation, if the index had it. */
+  remove(id: string): Address | undefined {
+    const address = this.#addresses.get(id);
+    this.#addresses.delete(id);
+    this.#removed?.add(id);
+    if (address !== undefined) this.#byAddress.get(address)?.delete(id);
+    return address;
+  }
+}

@@ -1,0 +1,274 @@
+/**
+ * A page needs one object for a conversation, with all that it shows and does. This is that view model: an observable snapshot, paging, and
+ * actions such as `send` and `markRead`. It reads through a `Timeline`, and writes through a `Composer`. `types.ts` documents the methods.
+ * Start at `#read`.
+ */
+import type { ExportedHistory, ExportOptions } from "../endpoint/index.js";
+import { contentText } from "../rules/content/text.js";
+import { ConclaveError } from "../rules/errors.js";
+import type { Address, AgentAddress, Content, GroupAddress, Invitation, SentPost } from "../rules/types.js";
+import { bindMembers } from "../rules/util/proxy.js";
+import { LiveValue } from "./live.js";
+import { acceptDevice } from "../app/devices.js";
+import { Composer } from "./composer.js";
+import { Roster } from "./roster.js";
+import { addressesOf, isGroup } from "./rules/address.js";
+import { waitOf } from "./rules/awaited.js";
+import { LOADING } from "./rules/loading.js";
+import { checkMembership } from "./rules/membership.js";
+import { keyOf, parseKey, uncertifiedIn } from "./rules/rows.js";
+import type { ConversationInvitation, ConversationSnapshot, Row } from "./rules/types.js";
+import { marksFor } from "./rules/unread.js";
+import type { Move } from "./rules/window.js";
+import type { Services } from "./services.js";
+import { type Reading, Timeline } from "./timeline.js";
+import type { ConversationSendOptions, ConversationView } from "./types.js";
+
+/** `scan` reads this many pages at once. */
+const SCAN_PAGES = 10;
+
+/** @internal */
+export class View implements ConversationView {
+  readonly address: Address;
+  readonly sharedAddress: GroupAddress;
+  readonly #written: Address;
+  readonly #services: Services;
+  readonly #timeline: Timeline;
+  readonly #roster: Roster;
+  readonly #composer: Composer;
+  readonly #live: LiveValue<ConversationSnapshot>;
+  /** How the next read moves the window, which is the loaded range of the history. */
+  #move: Move = "stay";
+  /** The result of the last read that has succeeded. */
+  #reading: Reading | undefined;
+  /** The rows that the app has taken last. `send` and `markRead` assume that the person has seen these. */
+  #shown: readonly Row[] = [];
+  /** The first post of a waiting invitation. */
+  #preview: "unknown" | "loading" | { readonly text: string } = "unknown";
+  /** When a read last found more certified posts than the one before. */
+  #grownAt = -Infinity;
+  /** Cancels the timer that `#awaitedIn` has set. */
+  #cancelTimer: (() => void) | undefined;
+
+  /** `written` is the address as the app gave it. */
+  constructor(services: Services, written: Address) {
+    bindMembers(this);
+    const { endpoint } = services;
+    const { address, sharedAddress } = addressesOf(written, endpoint.address);
+    this.address = address;
+    this.sharedAddress = sharedAddress;
+    this.#written = written;
+    this.#services = services;
+    this.#timeline = new Timeline(services, address, endpoint.limits.rowsPerPage);
+    this.#roster = new Roster(services, written);
+    this.#composer = new Composer(services, address, this.#roster);
+    this.#live = new LiveValue(endpoint, {
+      initial: LOADING,
+      read: () => this.#read(),
+      watch: (refresh) => this.#watch(refresh),
+    });
+  }
+
+  get isWatched(): boolean {
+    return this.#live.isWatched;
+  }
+
+  /** The app has asked for this view again. Unless it is on a page, its members may have changed unnoticed. */
+  reopen(): void {
+    if (!this.isWatched) this.#roster.expire();
+  }
+
+  get(): ConversationSnapshot {
+    const snapshot = this.#live.get();
+    this.#shown = snapshot.rows;
+    return snapshot;
+  }
+
+  subscribe(listener: (snapshot: ConversationSnapshot) => void): () => void {
+    return this.#live.subscribe(() => listener(this.get()));
+  }
+
+  async load(): Promise<ConversationSnapshot> {
+    await this.#load();
+    return this.get();
+  }
+
+  async send(content: string | Content, options: ConversationSendOptions = {}): Promise<SentPost> {
+    const post = await this.#composer.send(content, options, this.#shown);
+    if (this.#reading?.hasNewer) await this.#load("newest");
+    return post;
+  }
+
+  async markRead(shown: readonly Row[] = this.#shown): Promise<void> {
+    // `onClick={markRead}` passes an event.
+    const read = new Set((Array.isArray(shown) ? shown : this.#shown).map(({ hash }: Row) => hash));
+    if (this.#reading === undefined || read.size === 0) return;
+    if (this.#reading.isEarly) {
+      await this.#services.endpoint.early?.opened;
+      await this.#live.load();
+    }
+    const { see, acknowledge } = marksFor(read, this.#reading);
+    const { unread } = this.#services;
+    await Promise.all([unread.see(this.address, see), unread.acknowledge(this.address, acknowledge)]);
+  }
+
+  async loadOlder(): Promise<void> {
+    await this.#load("older");
+  }
+
+  async loadNewer(): Promise<void> {
+    await this.#load("newer");
+  }
+
+  async openAt(key?: string): Promise<void> {
+    const { error } = await this.#load(key === undefined ? "newest" : await this.#moveTo(key));
+    if (error !== undefined) throw error;
+  }
+
+  async *scan(): AsyncGenerator<Row, undefined> {
+    await this.#roster.checkMembership();
+    const timeline = new Timeline(
+      this.#services,
+      this.address,
+      SCAN_PAGES * this.#services.endpoint.limits.rowsPerPage,
+    );
+    for (let move: Move = "newest"; ; move = "previous") {
+      const { rows, hasOlder } = await timeline.read(move);
+      yield* rows.toReversed();
+      if (!hasOlder) return;
+    }
+  }
+
+  async export(options: ExportOptions = {}): Promise<ExportedHistory> {
+    const { endpoint } = this.#services;
+    await this.#roster.checkMembership();
+    const canAsk = options.ending ?? !endpoint.state.connection.isReadOnly;
+    return endpoint.export(this.address, { confirm: canAsk, ...options });
+  }
+
+  async accept(): Promise<void> {
+    await this.#roster.checkMembership();
+    await this.#services.endpoint.accept(this.address);
+  }
+
+  acceptDevice(device: AgentAddress): Promise<void> {
+    return acceptDevice(this.#services.endpoint, device);
+  }
+
+  async block(): Promise<void> {
+    const { endpoint, catalog } = this.#services;
+    const { address } = this;
+    await this.#roster.checkMembership();
+    const agent = isGroup(address) ? (await catalog.get()).invitations.get(address)?.from : address;
+    if (agent === undefined)
+      throw new ConclaveError("invalid-address", "block one of several members with `Endpoint.block`");
+    await endpoint.block(agent);
+  }
+
+  /** The move that shows the row with this key. */
+  async #moveTo(key: string): Promise<Move> {
+    const { endpoint } = this.#services;
+    await endpoint.early?.opened;
+    const { pending, preview } = uncertifiedIn(endpoint.state, this.address);
+    if ([...pending, ...preview].some((post) => keyOf(post) === key)) return "newest";
+    const named = parseKey(key);
+    if (named === undefined) throw new ConclaveError("not-found", "this is not the `key` of a row");
+    const { position } = await endpoint.proof(this.address, named.postId, { author: named.author });
+    return { at: named.position ?? position };
+  }
+
+  async #load(move?: Move): Promise<ConversationSnapshot> {
+    const isScroll = move === "older" || move === "newer";
+    // Scrolling does not cancel a jump that waits for its read.
+    if (move !== undefined && (this.#move === "stay" || !isScroll)) this.#move = move;
+    if (!isScroll) await this.#services.catalog.refresh();
+    // Expected: the error that the snapshot has now.
+    return this.#live.load().catch(() => this.#live.get());
+  }
+
+  #watch(refresh: () => void): () => void {
+    const { changes, closed } = this.#services;
+    const cancelTimer = (): void => this.#cancelTimer?.();
+    const stop = changes.watch((affected) => affected(this.address) && refresh());
+    closed.addEventListener("abort", cancelTimer);
+    return () => {
+      stop();
+      closed.removeEventListener("abort", cancelTimer);
+      cancelTimer();
+      this.#roster.expire();
+    };
+  }
+
+  async #read(): Promise<ConversationSnapshot> {
+    const { endpoint, catalog, people } = this.#services;
+    const { address } = this;
+    const move = this.#move;
+    this.#move = "stay";
+    const listing = await catalog.get();
+    const mustWait = listing.isEarly && !(listing.posts.has(address) && (await people.areStoredAsOk(address)));
+    const { invitations, blocked, isEarly } = mustWait ? await catalog.whole() : listing;
+    // No row waits for this. Its answer causes another read, if it changes anything.
+    if (!isEarly) void this.#roster.refresh();
+    const reading = await this.#timeline.read(move);
+    checkMembership(this.#written, reading.members, endpoint);
+    if (reading.total > (this.#reading?.total ?? Infinity)) {
+      // Estimate: it only chooses what is shown.
+      this.#grownAt = endpoint.now();
+    }
+    this.#reading = reading;
+    const { rows, hasOlder, hasNewer, unread, members, isEnded } = reading;
+    const awaited = this.#awaitedIn(reading);
+    const invitation = invitations.get(address);
+    return {
+      isLoading: false,
+      error: undefined,
+      rows,
+      hasOlder,
+      hasNewer,
+      unread,
+      members: members.map((member) => ({ ...member, isAwaited: awaited.includes(member.agent) })),
+      invitation: invitation && this.#shownInvitation(invitation, reading),
+      isFull: endpoint.state.quotas.some((event) => event.kind === "quota" && event.address === address),
+      isBlocked: await people.isBlocked(address, blocked),
+      isEnded,
+    };
+  }
+
+  /** Also sets the timer for the next read, because time alone can change the result. */
+  #awaitedIn({ members, pending, isEnded }: Reading): readonly AgentAddress[] {
+    const { endpoint, closed } = this.#services;
+    this.#cancelTimer?.();
+    if (isEnded) return [];
+    const { stalls, recoveries } = endpoint.state;
+    const waits = [...stalls, ...recoveries].filter(({ address }) => address === this.address);
+    const missing = waits.flatMap((event) => event.waits?.missing ?? []);
+    const facts = { own: endpoint.address, members, pending, missing, grownAt: this.#grownAt };
+    // Estimate: it only chooses what is shown.
+    const { awaited, changesInMs } = waitOf({ ...facts, now: endpoint.now() });
+    const delayMs = Math.min(changesInMs, this.#roster.nextLookupInMs(members, awaited));
+    if (delayMs < Infinity && this.isWatched && !closed.aborted)
+      this.#cancelTimer = endpoint.clock.startTimer(() => this.#live.refresh(), delayMs);
+    return awaited;
+  }
+
+  #shownInvitation(invitation: Invitation, { members }: Reading): ConversationInvitation {
+    const { from, isWaiting } = invitation;
+    if (isWaiting && this.#preview === "unknown") void this.#loadPreview(invitation);
+    return {
+      from: members.find(({ agent }) => agent === from)?.user ?? from,
+      isWaiting,
+      preview: isWaiting && typeof this.#preview === "object" ? this.#preview.text : undefined,
+    };
+  }
+
+  async #loadPreview(invitation: Invitation): Promise<void> {
+    const { log } = this.#services.endpoint;
+    this.#preview = "loading";
+    const content = await invitation
+      .preview()
+      .catch(log.onFailure("previewing an invitation", { conversation: this.address }));
+    // Without one, the next read asks again.
+    this.#preview = content ? { text: contentText(content) } : "unknown";
+    if (content) this.#live.refresh();
+  }
+}

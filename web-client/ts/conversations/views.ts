@@ -1,0 +1,136 @@
+/**
+ * A page asks for the same *view*, the object that shows one conversation, again and again, and must neither read the store each time nor
+ * keep every view for ever. So this is an LRU cache of one endpoint's views and lists. It also passes the endpoint's events to the caches
+ * that they share.
+ */
+import type { EndpointEvent } from "../rules/events.js";
+import type { Address, AgentAddress } from "../rules/types.js";
+import { KeyedQueue } from "../rules/util/keyed_queue.js";
+import { type Live, LiveValue } from "./live.js";
+import { type Affected, ALL, only } from "./changes.js";
+import { Lines } from "./lines.js";
+import { addressesOf } from "./rules/address.js";
+import { LOADING_LIST } from "./rules/loading.js";
+import { omitsDevice } from "./rules/membership.js";
+import type { BlockedConversation, ConversationsSnapshot, ConversationSummary } from "./rules/types.js";
+import type { Services } from "./services.js";
+import { View } from "./view.js";
+
+/** How many views without a subscriber keep their rows in memory. */
+const IDLE_VIEWS_MAX = 32;
+const LISTS_MAX = 8;
+/** How many lines the first snapshot of a long list has. */
+const FIRST_LINES = 25;
+
+/** The conversations whose state in `Endpoint.state` an event changes. */
+function affectedBy(event: EndpointEvent): Affected | undefined {
+  switch (event.kind) {
+    case "post":
+    case "preview":
+    case "quota":
+    case "recovery":
+    case "stall":
+      return only(event.address);
+    case "connection":
+      return event.isRetired && ALL;
+    case "missed":
+      return ALL;
+    default:
+      return undefined;
+  }
+}
+
+export class Views {
+  readonly #services: Services;
+  readonly #lines: Lines;
+  /** By their limits, the least recently used first. */
+  readonly #lists = new Map<number, Live<ConversationsSnapshot>>();
+  /** The least recently used first. */
+  readonly #views = new Map<Address, View>();
+
+  constructor(parts: Omit<Services, "unsent">) {
+    this.#services = { ...parts, unsent: new KeyedQueue() };
+    this.#lines = new Lines(this.#services);
+  }
+
+  /** Follows the endpoint's events until it ends. */
+  start(): void {
+    const { endpoint, changes, histories, unread } = this.#services;
+    changes.watch((affected, extent) => {
+      this.#lines.invalidate(affected);
+      if (extent !== "history") return;
+      histories.invalidate(affected);
+      unread.invalidate();
+    });
+    // A certified post leaves `Endpoint.state` at once. If the cached history outlived that, a read would find the post in neither.
+    endpoint.onEvent((event) => this.#take(event));
+  }
+
+  list(limit: number): Live<ConversationsSnapshot> {
+    const list = this.#lists.get(limit) ?? this.#createList(limit);
+    this.#lists.delete(limit);
+    for (const unused of [...this.#lists.keys()].slice(0, -LISTS_MAX)) this.#lists.delete(unused);
+    this.#lists.set(limit, list);
+    return list;
+  }
+
+  view(written: Address): View {
+    const { endpoint } = this.#services;
+    const { address } = addressesOf(written, endpoint.address);
+    // A group that omits this device may be refused, so it shares no view with the group that names it.
+    const key = omitsDevice(written, endpoint) ? written : address;
+    const view = this.#views.get(key) ?? new View(this.#services, key);
+    this.#views.delete(key);
+    const idle = [...this.#views].filter(([, { isWatched }]) => !isWatched);
+    for (const [unused] of idle.slice(0, -IDLE_VIEWS_MAX)) this.#views.delete(unused);
+    this.#views.set(key, view);
+    view.reopen();
+    return view;
+  }
+
+  #take(event: EndpointEvent): void {
+    const { catalog, people, unread, changes } = this.#services;
+    catalog.take(event);
+    people.take(event);
+    unread.take(event);
+    const affected = affectedBy(event);
+    const isProgress = event.kind === "preview" || (event.kind === "post" && event.stage !== "certified");
+    if (affected !== undefined) changes.report(affected, isProgress ? "status" : "history");
+  }
+
+  async #blocked(): Promise<BlockedConversation[]> {
+    const { endpoint, catalog, people } = this.#services;
+    const describe = async (agent: AgentAddress): Promise<BlockedConversation> => ({
+      ...addressesOf(agent, endpoint.address),
+      member: await people.partyOf(agent),
+    });
+    return Promise.all((await catalog.get()).blocked.map(describe));
+  }
+
+  #createList(limit: number): Live<ConversationsSnapshot> {
+    const { endpoint, changes, catalog } = this.#services;
+    const loaded = (
+      lines: readonly ConversationSummary[],
+      blocked: readonly BlockedConversation[],
+    ): ConversationsSnapshot => ({
+      isLoading: false,
+      error: undefined,
+      conversations: lines.slice(0, limit),
+      blocked,
+    });
+    const showFirst = (summaries: readonly ConversationSummary[]): void => {
+      if (summaries.length === FIRST_LINES && list.get().isLoading) list.set(loaded(summaries, []));
+    };
+    const read = async (): Promise<ConversationsSnapshot> =>
+      loaded(await this.#lines.read(limit, showFirst), await this.#blocked());
+    // It begins with the last list's snapshot, so a page that asks for more lines does not flash.
+    const last = [...this.#lists.values()].at(-1)?.get() ?? LOADING_LIST;
+    const list: LiveValue<ConversationsSnapshot> = new LiveValue(endpoint, {
+      initial: { ...last, conversations: last.conversations.slice(0, limit) },
+      empty: LOADING_LIST,
+      read,
+      watch: (refresh) => changes.watch(refresh),
+    });
+    return { get: list.get, subscribe: list.subscribe, load: () => catalog.refresh().then(list.load) };
+  }
+}

@@ -1,0 +1,61 @@
+/**
+ * Several people can use one browser, and each needs her own store. For an endpoint that is opened without a name, this finds out who
+ * is logged in (decision 0065).
+ */
+import { callOnce, rpcOf } from "../backend/calls.js";
+import { ConclaveError, invalidOptions } from "../rules/errors.js";
+import { withDeadline } from "../time/timer.js";
+import type { Connection } from "../backend/transport/connection.js";
+import { RegistryService } from "../backend/transport/protobuf.js";
+import type { UserAddress } from "../rules/types.js";
+import { OFFLINE_AFTER_MS, openError } from "./deployment.js";
+import { principalOf } from "../rules/users/principal.js";
+import { userIdOf } from "../rules/addresses.js";
+
+const GET_CALLER = rpcOf(RegistryService.method.getCaller, (caller) => caller);
+
+/** The person who is logged in. The agent of each of her browsers is called a *device*. */
+export interface Login {
+  readonly user: UserAddress;
+  /**
+   * A hash of the user's id. It replaces the agent's name in the store's name and in messages between tabs. No agent's name looks like it.
+   */
+  readonly principalId: string;
+}
+
+/** @throws {@link ConclaveError} `invalid-options` */
+export async function loginOf(user: unknown): Promise<Login> {
+  const userId = userIdOf(user);
+  if (userId === undefined) throw invalidOptions("`user` is not `user:` and an id of 1 to 256 bytes");
+  return { user: `user:${userId}`, principalId: await principalOf(userId) };
+}
+
+/**
+ * Asks the deployment who is logged in. If it does not answer, only the app can know: the last user of this browser may have left.
+ *
+ * @throws {@link ConclaveError}, or the signal's reason.
+ */
+export async function findLogin(connection: Connection, user: unknown, signal?: AbortSignal): Promise<Login> {
+  connection.treatAsLogin();
+  if (user === undefined) return askForLogin(connection, signal);
+  const expected = await loginOf(user);
+  const asking = withDeadline({ ms: OFFLINE_AFTER_MS }, signal, (deadline) => askForLogin(connection, deadline));
+  const found = await asking.catch((thrown: unknown) => {
+    signal?.throwIfAborted();
+    if (thrown instanceof ConclaveError && (thrown.code === "unauthenticated" || thrown.code === "no-user"))
+      throw thrown;
+    return expected;
+  });
+  if (found.user !== expected.user) throw new ConclaveError("unauthenticated", "another user than `user` is logged in");
+  return expected;
+}
+
+async function askForLogin(connection: Connection, signal: AbortSignal | undefined): Promise<Login> {
+  const { userId, hasUsers } = await callOnce(connection, GET_CALLER, {}, { signal }).catch((thrown: unknown) => {
+    signal?.throwIfAborted();
+    throw openError(connection, thrown);
+  });
+  if (userId !== undefined) return loginOf(`user:${userId}`);
+  const reason = hasUsers ? "the caller is not logged in as a user" : "this deployment has no users";
+  throw new ConclaveError("no-user", `there is no \`name\`, and ${reason}`);
+}

@@ -1,0 +1,45 @@
+/**
+ * A service worker must know whether the app is open, and a browser can drop a push subscription. Every endpoint in a page sees to
+ * both here, without a call from the app.
+ */
+import type { EndpointEvent, EndpointState } from "../../rules/events.js";
+import type { Log } from "../../rules/log/log.js";
+import { GO_TO, IS_APP_OPEN } from "../../rules/push.js";
+
+/** The part of `Endpoint` that this file uses. */
+interface InPage {
+  readonly user: string | undefined;
+  readonly state: EndpointState;
+  readonly log: Log;
+  events(): AsyncIterable<EndpointEvent>;
+  followSubscription(registration: ServiceWorkerRegistration, isServed: boolean): Promise<void>;
+}
+
+/** Answers the service worker, and keeps the subscription with its agent. Settles when the endpoint ends. */
+export async function servePushInPage(endpoint: InPage): Promise<void> {
+  const workers = "document" in globalThis ? navigator.serviceWorker : undefined;
+  if (workers === undefined) return;
+  const answer = ({ data, ports }: MessageEvent): void => {
+    if (data === IS_APP_OPEN && endpoint.state.push !== undefined) ports[0]?.postMessage(true);
+    // The service worker itself can navigate only a page that was loaded after its installation.
+    if (typeof data === "string" && data.startsWith(GO_TO)) location.assign(data.slice(GO_TO.length));
+  };
+  const follow = async (): Promise<void> => {
+    for (const registration of await workers.getRegistrations()) {
+      // A service worker opens the device of whoever is logged in. After a failure, the next push or opening tries again.
+      await endpoint
+        .followSubscription(registration, endpoint.user !== undefined)
+        .catch(endpoint.log.onFailure("renewing the push subscription"));
+    }
+  };
+  workers.addEventListener("message", answer);
+  try {
+    await follow();
+    for await (const event of endpoint.events()) {
+      const isGone = event.kind === "push" && event.code === "target-gone";
+      if (isGone || (event.kind === "connection" && event.isRetired)) await follow();
+    }
+  } finally {
+    workers.removeEventListener("message", answer);
+  }
+}

@@ -1,0 +1,60 @@
+/**
+ * A person who gets an export cannot judge it from its signatures. This file checks an exported history, and explains the result to people.
+ * The commands and the page at `/verify/` share these words. A program that only needs the facts uses `verify`.
+ */
+import { checkOptions, type CheckOptions, type Report, verdictOf } from "./report.js";
+import { ConclaveError } from "../rules/errors.js";
+import { matchFiles } from "./files.js";
+import { fingerprintOf, keyInFile, parseExpectedKey } from "../rules/evidence/fingerprint.js";
+import { restore } from "./restore.js";
+import { explain, explainMissingKey, explainProblem } from "./wording.js";
+import { verify } from "./verify.js";
+
+/** The exit status of a command for each verdict. */
+export const EXIT_BY_VERDICT: Readonly<Record<Report["verdict"], number>> = {
+  verified: 0,
+  failed: 1,
+  "wrong-file": 1,
+  intact: 4,
+  partial: 5,
+};
+
+/**
+ * Verifies a file, and says what it proves and what it does not. Unlike `verify`, it takes excerpts, and first undoes harmless damage
+ * such as changed line ends.
+ *
+ * @example
+ * ```js
+ * const report = await checkExport(await fs.openAsBlob("history.jsonl"), { key: fingerprint });
+ * console.log(reportText(report));
+ * ```
+ *
+ * @throws {@link ConclaveError} if `key` is malformed, and the errors of `verify`. An invalid file does not throw.
+ */
+export async function checkExport(file: Blob, options: CheckOptions = {}): Promise<Report> {
+  checkOptions(options);
+  const { key: _, files = [], ...verifying } = options;
+  const expected = options.key === undefined ? undefined : await parseExpectedKey(options.key);
+  const { start, read, repairs } = await restore(file);
+  const named = keyInFile(start);
+  const failed = { verdict: "failed", needsKey: false, fingerprint: undefined, result: undefined } as const;
+  if (typeof named === "string") return { ...failed, ...explainProblem(named) };
+  const key = expected?.key ?? named;
+  if (key === undefined) return { ...failed, ...explainMissingKey(), needsKey: true };
+  const fingerprint = await fingerprintOf(named ?? key);
+  if (expected !== undefined && expected.fingerprint !== fingerprint)
+    return { ...failed, ...explainProblem("other-registry"), fingerprint };
+  try {
+    const result = await verify(read(), key, { ...verifying, excerpt: true });
+    const matching = result.verified ? await matchFiles(result.posts, files, options.signal) : undefined;
+    const explanation = explain(result, expected !== undefined, repairs, matching);
+    const verdict =
+      matching === undefined ? "failed" : verdictOf(explanation.findings, matching, expected !== undefined);
+    return { verdict, needsKey: false, fingerprint, result, ...explanation };
+  } catch (error) {
+    // An unusable key in the file is the file's fault, not the caller's.
+    if (key === named && error instanceof ConclaveError && error.code === "invalid-options")
+      return { ...failed, ...explainProblem("malformed") };
+    throw error;
+  }
+}

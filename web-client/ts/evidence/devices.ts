@@ -1,0 +1,49 @@
+/**
+ * An export's members are devices, and its reader asks about people. This section of the report says which user each device belongs to, and
+ * when it was registered.
+ */
+import type { Member } from "../rules/evidence/certified.js";
+import { idOf } from "../rules/addresses.js";
+import { isDevice } from "../rules/users/principal.js";
+import { timeText } from "../rules/content/text.js";
+import type { Finding } from "./findings.js";
+import { isUnusual, userText } from "../rules/users/user_text.js";
+
+const userIdIn = ({ user }: Member): string | undefined => user && idOf(user);
+
+function deviceText(member: Member): string {
+  const userId = userIdIn(member);
+  const whose = userId === undefined ? "a user whom the file does not name" : userText(userId);
+  return `The server registered ${member.agent.slice("agent:".length)} on ${timeText(member.issuedAt)}, as a device of ${whose}.`;
+}
+
+/** A sentence for the report's first lines, because a reader could take the file for all that its people have said to each other. */
+export function scopeText(members: readonly Member[]): string | undefined {
+  const { length } = members.filter(isDevice);
+  if (length === 0) return undefined;
+  const whose =
+    length === 1
+      ? "one device, and the same person"
+      : `these ${length === 2 ? "two" : length} devices, and the same people`;
+  return `It is the conversation of ${whose} may have others. What was said on another phone or browser is not in this file.`;
+}
+
+/** Returns nothing for a file without devices. */
+export function devicesFinding(members: readonly Member[]): Finding[] {
+  const devices = members.filter(isDevice);
+  if (devices.length === 0) return [];
+  const asked = { topic: "devices", question: "Whose devices are these?" } as const;
+  const details = [
+    ...devices.map(deviceText),
+    "Anybody with a user's login can register a device, and so can the server's operator. The file does not show what the user's other devices said.",
+  ];
+  const userIds = devices.flatMap((device) => userIdIn(device) ?? []);
+  if (userIds.length < devices.length)
+    return [{ ...asked, support: "none", answer: "Not every user is named", details }];
+  if (userIds.some(isUnusual)) {
+    const answer = "Take care: a user id has spaces or unusual characters, so it can look like another";
+    return [{ ...asked, support: "partial", answer, details }];
+  }
+  const answer = `Those of ${[...new Set(userIds)].sort().map(userText).join(" and ")}, by the server's word`;
+  return [{ ...asked, support: "full", answer, details }];
+}

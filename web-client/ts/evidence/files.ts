@@ -1,0 +1,170 @@
+/**
+ * A post has only the hash of a file, and its reader wants to know whether the file in her hands is that one. This file compares the files
+ * that a reader supplies with those that the posts name. Start at `matchFiles`.
+ *
+ * Only hashes count. A file's name and type are its author's words, so no sentence here quotes them.
+ */
+import { safeFileName } from "../rules/content/file_name.js";
+import { markedJson } from "../rules/content/hidden.js";
+import { FILE_BYTES_MAX } from "../rules/content/fields.js";
+import { type FilePart, readFiles } from "../rules/content/read.js";
+import { encrypt, sha256 } from "../rules/content/cipher.js";
+import type { HistoryEntry } from "../rules/types.js";
+import type { Finding } from "./findings.js";
+import type { Bytes } from "../rules/util/bytes.js";
+
+/** A file that the reader has. Its name only labels it in the report. */
+export type SuppliedFile = Blob & { readonly name?: string };
+
+/** A file that a message names. */
+export interface ReportedFile {
+  /** The number of the message, from 1. */
+  readonly message: number;
+  /** The file's number in that message, from 1. */
+  readonly number: number;
+  /** In hexadecimal, as `sha256sum` prints it. */
+  readonly sha256: string;
+  /**
+   * - `matches`: a supplied file is the one that the author named, and the one that a download gives.
+   * - `not-supplied`: no supplied file has this hash.
+   * - `conflicts`: a supplied file has this hash, but the message points to another upload. No member could download it.
+   * - `unchecked`: a supplied file has this hash, but too many messages name it to check them all.
+   */
+  readonly status: "matches" | "not-supplied" | "conflicts" | "unchecked";
+  /** The index of the supplied file with this hash. */
+  readonly supplied: number | undefined;
+  /** Whole sentences that say the same. */
+  readonly text: string;
+}
+
+/** The result of {@link matchFiles}. */
+export interface FileMatching {
+  readonly files: readonly ReportedFile[];
+  /** The labels of the supplied files that no message names. */
+  readonly strays: readonly string[];
+}
+
+/** One line of a post can make the check encrypt 25 MiB. So a supplied file is encrypted with only this many keys. */
+const KEYS_PER_FILE_MAX = 32;
+/** How many files of each status a finding lists. The page also shows each below its message. */
+const LISTED_MAX = 20;
+
+/** A supplied file, which is in memory only while it is hashed or encrypted. */
+class Candidate {
+  readonly index: number;
+  readonly #file: SuppliedFile;
+  /** The digest of its ciphertext, by key. */
+  readonly #digests = new Map<string, string>();
+
+  constructor(file: SuppliedFile, index: number) {
+    this.#file = file;
+    this.index = index;
+  }
+
+  get label(): string {
+    const { name } = this.#file;
+    return typeof name === "string" ? markedJson(safeFileName(name)) : `number ${this.index + 1}`;
+  }
+
+  /** `undefined` if no post can name a file of this size. */
+  async hash(): Promise<string | undefined> {
+    return this.#file.size > FILE_BYTES_MAX ? undefined : sha256(await this.#bytes());
+  }
+
+  /**
+   * Compares the rest of a file that has this one's hash. A post also names the upload: encryption has no randomness but the key,
+   * so it can be repeated.
+   */
+  async compare(named: FilePart): Promise<Pick<ReportedFile, "status" | "text">> {
+    const supplied = `the supplied file ${this.label}`;
+    if (!this.#digests.has(named.key)) {
+      if (this.#digests.size >= KEYS_PER_FILE_MAX)
+        return { status: "unchecked", text: `Not checked, because too many messages name ${supplied}.` };
+      this.#digests.set(named.key, await sha256(await encrypt(named.key, await this.#bytes())));
+    }
+    if (named.size !== this.#file.size || this.#digests.get(named.key) !== named.digest)
+      return {
+        status: "conflicts",
+        text: `The members could not download it, although it has the hash of ${supplied}.`,
+      };
+    const isRenamed = this.#file.name !== undefined && this.#file.name !== named.name;
+    const renamed = isRenamed ? " The message gives it another name." : "";
+    return { status: "matches", text: `It is exactly ${supplied}.${renamed}` };
+  }
+
+  async #bytes(): Promise<Bytes> {
+    return new Uint8Array(await this.#file.arrayBuffer());
+  }
+}
+
+/** Yields every named file, as not supplied. */
+function* namedFiles(posts: readonly HistoryEntry[]): Generator<readonly [ReportedFile, FilePart]> {
+  for (const [position, { content }] of posts.entries()) {
+    for (const [index, part] of readFiles(content).entries()) {
+      const { sha256 } = part;
+      const text = `It was not supplied. Its SHA-256 is ${sha256}.`;
+      yield [
+        { message: position + 1, number: index + 1, sha256, status: "not-supplied", supplied: undefined, text },
+        part,
+      ];
+    }
+  }
+}
+
+/** The matching for a reader who has supplied nothing. */
+export const withoutFiles = (posts: readonly HistoryEntry[]): FileMatching => ({
+  files: Array.from(namedFiles(posts), ([reported]) => reported),
+  strays: [],
+});
+
+/** @throws the signal's reason, or the error of a file that cannot be read. */
+export async function matchFiles(
+  posts: readonly HistoryEntry[],
+  supplied: readonly SuppliedFile[],
+  signal: AbortSignal | undefined,
+): Promise<FileMatching> {
+  const named = [...namedFiles(posts)];
+  const wanted = new Set<string | undefined>(named.map(([{ sha256 }]) => sha256));
+  const byHash = new Map<string | undefined, Candidate>();
+  const strays = [] as string[];
+  for (const candidate of supplied.map((file, index) => new Candidate(file, index))) {
+    signal?.throwIfAborted();
+    const hash = await candidate.hash();
+    if (!wanted.has(hash)) strays.push(candidate.label);
+    else if (!byHash.has(hash)) byHash.set(hash, candidate);
+  }
+  const files: ReportedFile[] = [];
+  for (const [reported, part] of named) {
+    signal?.throwIfAborted();
+    const candidate = byHash.get(part.sha256);
+    files.push({ ...reported, ...(await candidate?.compare(part)), supplied: candidate?.index });
+  }
+  return { files, strays };
+}
+
+/** The report's section on files. It warns of each file that was not compared, so that a reader does not take it as verified. */
+export function filesFinding({ files, strays }: FileMatching): Finding[] {
+  if (files.length + strays.length === 0) return [];
+  const having = (status: ReportedFile["status"]) => files.filter((file) => file.status === status);
+  const conflicts = having("conflicts");
+  const matches = having("matches");
+  const details = [
+    ...strays.map((label) => `No message names this supplied file. It is another file, or it was changed: ${label}.`),
+    ...[conflicts, matches, having("unchecked"), having("not-supplied")].flatMap((group) => [
+      ...group.slice(0, LISTED_MAX).map(({ message, number, text }) => `Message ${message}, file ${number}: ${text}`),
+      ...(group.length > LISTED_MAX ? [`The same holds for ${group.length - LISTED_MAX} more.`] : []),
+    ]),
+    "A match proves which file the author named. It does not prove that anybody opened it, or that its name and type are true.",
+  ];
+  const asked = { topic: "files", question: "Are these the attached files?", details } as const;
+  if (strays.length > 0) {
+    const which = strays.length === 1 ? "a supplied file is" : `${strays.length} supplied files are`;
+    return [{ ...asked, support: "none", answer: `No, ${which} in no message` }];
+  }
+  if (conflicts.length > 0)
+    return [{ ...asked, support: "none", answer: "A message names a file that it did not send" }];
+  if (matches.length === files.length) return [{ ...asked, support: "full", answer: "Yes" }];
+  return [
+    { ...asked, support: "partial", answer: `Not checked for ${files.length - matches.length} of ${files.length}` },
+  ];
+}

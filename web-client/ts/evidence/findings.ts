@@ -1,0 +1,293 @@
+/**
+ * Valid signatures do not yet tell a reader how far to trust an export. This file builds the findings in the report on a valid exported
+ * history. A *finding* answers one question, such as "Is it the whole conversation?", and rates how well the signatures support the answer.
+ * Start at `findingsOf`.
+ */
+import { timeText } from "../rules/content/text.js";
+import type { AgentAddress } from "../rules/types.js";
+import type { Completeness, VerifiedExport } from "./verify.js";
+import { TIME_GAP_MS_MAX } from "./dates.js";
+import { devicesFinding } from "./devices.js";
+import { type FileMatching, filesFinding } from "./files.js";
+import type { Mark, ReportedMessage } from "./messages.js";
+import { lookalikes, namesText } from "./names.js";
+import { statesFinding } from "./states.js";
+
+/** The answer to one question about a valid file. */
+export interface Finding {
+  readonly topic:
+    | "content"
+    | "devices"
+    | "states"
+    | "completeness"
+    | "order"
+    | "dates"
+    | "context"
+    | "wording"
+    | "files"
+    | "time"
+    | "server";
+  /** How well the file supports the answer. */
+  readonly support: "full" | "partial" | "none";
+  readonly question: string;
+  /** A few words, without a full stop. */
+  readonly answer: string;
+  /** Whole sentences. */
+  readonly details: readonly string[];
+}
+
+/** How many marks a finding repeats. Each message shows its own. */
+const MARKS_LISTED_MAX = 10;
+
+/** Returns the findings. Those about devices, states, order, dates, context, wording and files are left out if the file gives nothing to say. */
+export function findingsOf(
+  result: VerifiedExport,
+  messages: readonly ReportedMessage[],
+  matching: FileMatching,
+  isKeyTrusted: boolean,
+): Finding[] {
+  return [
+    content(result),
+    ...devicesFinding(result.members),
+    ...statesFinding(result),
+    completeness(result),
+    ...order(messages),
+    ...dates(messages),
+    ...context(messages),
+    ...wording(result, messages),
+    ...filesFinding(matching),
+    time(result),
+    server(isKeyTrusted),
+  ];
+}
+
+/** The number of posts that a member's own signatures cover. A signature for one post covers all earlier ones, through their hashes. */
+export function reachOf(member: AgentAddress, { posts, anchors, complete }: VerifiedExport): number {
+  const has = (signers: readonly { readonly agent: AgentAddress }[]) => signers.some(({ agent }) => agent === member);
+  const signed = posts.findLast((post) => has(post.actionSigners) || has(post.durabilitySigners));
+  return Math.max(
+    signed === undefined ? 0 : signed.position + 1,
+    anchors.findLast(({ voters }) => has(voters))?.position ?? 0,
+    complete.find(({ agent }) => agent === member)?.posts ?? 0,
+  );
+}
+
+/** A quorum counts names, and one person can have many. So only a member's own signatures protect that member. */
+function content(result: VerifiedExport): Finding {
+  const asked = { topic: "content", question: "Are the messages unchanged?" } as const;
+  const signed = "Each is exactly as its author signed it.";
+  const reaches = result.members.map(({ agent }) => ({ agent, reach: reachOf(agent, result) }));
+  const short = reaches.filter(({ reach }) => reach < result.posts.length);
+  if (short.length === 0) {
+    const details = [
+      `${signed} Every member's own signatures reach the last message. So none was added, removed or moved between the first and the last.`,
+    ];
+    return { ...asked, support: "full", answer: "Yes", details };
+  }
+  const least = Math.min(...short.map(({ reach }) => reach));
+  return {
+    ...asked,
+    support: "partial",
+    answer: `${namesText(short, result.members)} did not sign ${least === 0 ? "all of them" : `all that follows message ${least}`}`,
+    details: [
+      signed,
+      ...reaches.map(({ agent, reach }) =>
+        reach === 0
+          ? `${namesText([{ agent }], result.members)} has signed no message in this file.`
+          : `${namesText([{ agent }], result.members)}'s own signatures reach message ${reach}.`,
+      ),
+      `One party can have several names. It could have put the later messages in the place of what ${namesText(short, result.members)} wrote.`,
+    ],
+  };
+}
+
+export const hasMore = ({ pending }: Completeness): boolean => pending.unfinished > 0 || pending.staged;
+
+function confirmationText(word: Completeness, members: VerifiedExport["members"]): string {
+  const { pending, posts } = word;
+  const who = `${namesText([word], members)}${word.isExporter ? ", who made the file," : ""}`;
+  const when = `on ${timeText(word.time)}`;
+  if (!hasMore(word)) return `${who} says it had nothing after message ${posts} ${when}.`;
+  const { unfinished, staged } = pending;
+  const more = [
+    unfinished > 0 &&
+      `had written ${unfinished} unfinished ${unfinished === 1 ? "message" : "messages"}, which the others may have read but had not signed and stored`,
+    staged && "had stored one further message, which others may have in their history",
+  ];
+  return `${who} had ${posts} finished ${posts === 1 ? "message" : "messages"} ${when}. It says it ${more.filter(Boolean).join(", and ")}.`;
+}
+
+function completeness({ complete, members, posts, fromFirstPost, existedBefore }: VerifiedExport): Finding {
+  const asked = { topic: "completeness", question: "Is it the whole conversation?" } as const;
+  if (!fromFirstPost)
+    return {
+      ...asked,
+      support: "none",
+      answer: "No, it is an excerpt",
+      details: ["Earlier messages are left out, and later ones may be. Numbers count from the start of the excerpt."],
+    };
+  const [exporter] = complete;
+  if (exporter === undefined) {
+    const details = [
+      "Nobody signed where this file ends. A bare history looks like this. So does a file from which somebody removed the header, the ending and the last messages.",
+    ];
+    return { ...asked, support: "none", answer: "Not proven", details };
+  }
+  const current = complete.filter((word) => word.posts === posts.length);
+  const silent = members.filter(({ agent }) => !complete.some((word) => word.agent === agent));
+  const fileMs = Date.parse(existedBefore ?? exporter.time);
+  const postdated = complete.filter((word) => Date.parse(word.time) - fileMs > TIME_GAP_MS_MAX);
+  // An exporter can put old confirmations under a new date, to hide what was said in between.
+  const stale = complete.filter((word) => fileMs - Date.parse(word.time) > TIME_GAP_MS_MAX);
+  const details = complete.map((word) => confirmationText(word, members));
+  details.push("Each member gives the time by its own clock.");
+  if (postdated.length > 0)
+    details.push(
+      `Do not rely on the time given by ${namesText(postdated, members)}: it is later than the file's date.`,
+    );
+  if (stale.length > 0)
+    details.push(
+      `The word of ${namesText(stale, members)} is older than the file's date. More may have been said in between.`,
+    );
+  if (silent.length > 0)
+    details.push(
+      `There is no confirmation from ${namesText(silent, members)}. A member may have been offline, not asked, or left out because it has more messages.`,
+    );
+  const waiting = complete.filter(hasMore);
+  if (waiting.length > 0) {
+    const answer = `Not proven: ${namesText(waiting, members)} had unfinished messages, which this file may leave out`;
+    return { ...asked, support: "none", answer, details };
+  }
+  const isEveryone = current.length === members.length;
+  const [earliest = exporter.time] = current.map((word) => word.time).sort();
+  const whose = isEveryone ? "all members" : `${namesText(current, members)} only`;
+  const doubt = postdated.length + stale.length > 0 ? ", but the dates do not fit" : "";
+  return {
+    ...asked,
+    support: isEveryone && doubt === "" ? "full" : "partial",
+    answer: `Complete up to message ${posts.length} as of ${timeText(earliest)}, by the word of ${whose}${doubt}`,
+    details,
+  };
+}
+
+/** Formats "messages 2, 3 and 4 more". */
+function numbersText(found: readonly ReportedMessage[]): string {
+  const listed = found.slice(0, MARKS_LISTED_MAX);
+  const rest = found.length > listed.length ? ` and ${found.length - listed.length} more` : "";
+  return `${found.length === 1 ? "message" : "messages"} ${listed.map(({ number }) => number).join(", ")}${rest}`;
+}
+
+/** Names the messages that have marks on a topic, and repeats the first marks. */
+function marked(messages: readonly ReportedMessage[], topic: Mark["topic"]): { which: string; details: string[] } {
+  const found = messages.filter(({ marks }) => marks.some((mark) => mark.topic === topic));
+  return {
+    which: numbersText(found),
+    details: found
+      .slice(0, MARKS_LISTED_MAX)
+      .flatMap(({ number, marks }) =>
+        marks.flatMap((mark) => (mark.topic === topic ? [`Message ${number}: ${mark.text}`] : [])),
+      ),
+  };
+}
+
+function order(messages: readonly ReportedMessage[]): Finding[] {
+  const asked = { topic: "order", question: "Does each reply follow what it answers?" } as const;
+  const { which, details } = marked(messages, "order");
+  if (details.length > 0) {
+    const why = "Messages can cross by chance. A member can also hold one back, and slip it in before a reply.";
+    return [{ ...asked, support: "partial", answer: `Not certain for ${which}`, details: [...details, why] }];
+  }
+  if (messages.length === 0 || messages.some(({ written }) => written === undefined)) return [];
+  const how =
+    "Each author signed which message its own follows. That does not prove that it saw or read the earlier ones.";
+  return [{ ...asked, support: "full", answer: "Yes, by each author's own word", details: [how] }];
+}
+
+function dates(messages: readonly ReportedMessage[]): Finding[] {
+  const { which, details } = marked(messages, "dates");
+  if (details.length === 0) return [];
+  const why =
+    "Each author chooses its own dates, and a clock can also be wrong by accident. The order of the messages does not rest on dates.";
+  const asked = { topic: "dates", question: "Do the authors' dates fit together?" } as const;
+  return [{ ...asked, support: "partial", answer: `No, see ${which}`, details: [...details, why] }];
+}
+
+/**
+ * A post without a context can be taken for a reply to any earlier post of another member. No pattern tells an honest file from
+ * one in which that post was slipped in, so neither has full support.
+ */
+function context(messages: readonly ReportedMessage[]): Finding[] {
+  const firstReply = messages.findIndex(({ author }) => author !== messages[0]?.author);
+  const bare = firstReply < 0 ? [] : messages.slice(firstReply).filter(({ written }) => written === undefined);
+  if (bare.length === 0) return [];
+  return [
+    {
+      topic: "context",
+      support: "none",
+      question: "Was each reply written after the messages above it?",
+      answer: `Not proven for ${numbersText(bare)}`,
+      details: [
+        "The author's app did not record what it had shown. Another member could have slipped a message in before a “yes”. Rely only on what such a message says in its own words.",
+      ],
+    },
+  ];
+}
+
+function wording({ members }: VerifiedExport, messages: readonly ReportedMessage[]): Finding[] {
+  const { which, details } = marked(messages, "wording");
+  const alike = namesText(lookalikes(members), members);
+  if (details.length === 0 && alike === "") return [];
+  const answer = [details.length > 0 && `see ${which}`, alike && `the names ${alike} look alike`].filter(Boolean);
+  return [
+    {
+      topic: "wording",
+      support: "partial",
+      question: "Can it be read as it looks?",
+      answer: `Take care: ${answer.join(", and ")}`,
+      details: alike === "" ? details : [...details, `${alike} are different members. Check who wrote each message.`],
+    },
+  ];
+}
+
+/** Says by when the file existed, if the server has dated it. */
+function time({ existedBefore }: VerifiedExport): Finding {
+  const asked = { topic: "time", question: "When did it exist?" } as const;
+  return existedBefore === undefined
+    ? {
+        ...asked,
+        support: "none",
+        answer: "Not proven",
+        details: [
+          "The server did not date this file, or somebody removed the date.",
+          "So the file does not show whether a signer's device was already retired, for example because it was stolen.",
+        ],
+      }
+    : {
+        ...asked,
+        support: "full",
+        answer: `Before ${timeText(existedBefore)}, by the server's clock`,
+        details: [
+          "The server is not a member, and dated the file without seeing its content. You trust its operator for this date.",
+        ],
+      };
+}
+
+/** Says whether the file is from the server whose key the reader has given. */
+function server(isKeyTrusted: boolean): Finding {
+  const asked = { topic: "server", question: "Is it from the right server?" } as const;
+  return isKeyTrusted
+    ? {
+        ...asked,
+        support: "full",
+        answer: "Yes, it matches the key or fingerprint that you gave",
+        details: ["That counts only if you did not take it from this file or from its sender."],
+      }
+    : {
+        ...asked,
+        support: "none",
+        answer: "Not checked yet",
+        details: [
+          "The names and the date rest on the server, and a forger can run a server too. Get the real server's fingerprint from its operator or from another member, not from the sender of this file.",
+        ],
+      };
+}

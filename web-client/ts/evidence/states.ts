@@ -1,0 +1,50 @@
+/**
+ * A file that a thief has signed with a retired key looks like one whose signer signed out after an honest deal. This finding
+ * says what the server knew of each signer. It accuses nobody.
+ */
+import type { VerifiedExport } from "./verify.js";
+import { timeText } from "../rules/content/text.js";
+import type { SignerState } from "../rules/evidence/signer_states.js";
+import type { AgentAddress } from "../rules/types.js";
+import type { Finding } from "./findings.js";
+import { listText, namesText } from "./names.js";
+
+/** Returns why the file does not prove that a signer was still in use; `undefined` if it does. */
+function doubtText({ state, since = "" }: SignerState, who: string): string | undefined {
+  switch (state) {
+    case "active":
+      return undefined;
+    case "retired":
+      return `The device of ${who} was retired on ${timeText(since)}. That happens when its user signs out, but also when it is lost or stolen. This file does not prove that its signatures are older. A copy that the server dated earlier would.`;
+    case "suspended":
+      return `The server's operator had suspended ${who}. This file does not prove that the signatures are older than that.`;
+    case "unknown":
+      return `The server did not list ${who}. Its operator may have suspended that name, or restored an older backup.`;
+    case "unstated":
+      return `The date does not say whether ${who} was retired or suspended. Somebody with a stolen key would leave that out.`;
+  }
+}
+
+/** Returns nothing for a file without a date, which is not green anyway. */
+export function statesFinding({ states, existedBefore, members }: VerifiedExport): Finding[] {
+  if (existedBefore === undefined) return [];
+  const nameOf = (agent: AgentAddress): string => namesText([{ agent }], members);
+  const asked = { topic: "states", question: "Were the signers still in use?" } as const;
+  const doubted = states.filter(({ state }) => state !== "active");
+  if (doubted.length === 0) {
+    const details = [
+      "None was retired or suspended when the server dated this file. The file does not show a later retirement, or a theft that nobody had reported yet.",
+    ];
+    return [{ ...asked, support: "full", answer: `Yes, on ${timeText(existedBefore)}, by the server's word`, details }];
+  }
+  // The verdict shows the answer without its details, so a retirement is in both.
+  const names = doubted.map(({ agent, state, since = "" }) =>
+    state === "retired" ? `${nameOf(agent)} (device retired on ${timeText(since)})` : nameOf(agent),
+  );
+  const answer = `Not proven for ${listText(names)}`;
+  const details = [
+    `The server dated this file on ${timeText(existedBefore)}.`,
+    ...states.flatMap((signer) => doubtText(signer, nameOf(signer.agent)) ?? []),
+  ];
+  return [{ ...asked, support: "none", answer, details }];
+}

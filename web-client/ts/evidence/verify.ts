@@ -1,0 +1,414 @@
+/**
+ * Somebody who gets an exported history must be able to check it without trusting its sender: in a browser or in Node, without a
+ * deployment, a store or a network. The wasm module verifies each line. This feeds it the file, and collects the result. Start at `verify`.
+ */
+import { invalidOptions } from "../rules/errors.js";
+import type { WasmSource } from "../wasm/source.js";
+import {
+  addressOf,
+  type AnchorEntry,
+  anchorOf,
+  type CertifiedRecord,
+  type CompletedReanchor,
+  entryOf,
+  firstAnchorOf,
+  type HeadLine,
+  type Member,
+  type Members,
+  readDescriptor,
+  type TimestampLine,
+} from "../rules/evidence/certified.js";
+import { isDeviceOf } from "../rules/users/principal.js";
+import { keyJson } from "../rules/evidence/registry_key.js";
+import { type SignerState, signerStates } from "../rules/evidence/signer_states.js";
+import { loadCore } from "../wasm/core.js";
+import type { AgentAddress, Ed25519Jwk, HistoryEntry } from "../rules/types.js";
+import { abortable } from "../rules/util/abort.js";
+import { streamOf } from "../rules/util/blob.js";
+import { isArrayBuffer, isBlob, isBytes } from "../rules/util/kinds.js";
+import { optionCheck } from "../rules/util/options.js";
+import { yieldToPage } from "../time/yield.js";
+
+/** The accepted forms of an export. Streams and iterables may yield chunks of any length. */
+export type ExportFile =
+  Blob | string | ArrayBuffer | Uint8Array | ReadableStream<Uint8Array> | AsyncIterable<Uint8Array>;
+
+/** How to verify. */
+export interface VerifyOptions {
+  /** Accepts a file that does not begin with the first post, such as `PostProof.file`. The default is `false`. */
+  readonly excerpt?: boolean;
+  /** Ends the verification, which then rejects with the signal's reason. */
+  readonly signal?: AbortSignal;
+  /** Called periodically with the progress so far. */
+  readonly onProgress?: (progress: VerifyProgress) => void;
+  /** Where the wasm module is, as for `Endpoint.open`. In Node it is read from beside this script. */
+  readonly wasm?: WasmSource | undefined;
+}
+
+/** The progress of a verification. */
+export interface VerifyProgress {
+  /** Lines verified. */
+  readonly lines: number;
+  /** Posts verified. */
+  readonly posts: number;
+  /** Bytes verified. */
+  readonly bytes: number;
+}
+
+/** A member's signed word that it had no certified post after `head`. */
+export interface Completeness {
+  readonly agent: AgentAddress;
+  /** Whether this member made the file. The others confirmed at its request. */
+  readonly isExporter: boolean;
+  /** How many posts the member had. Another member may have had fewer than the exporter. */
+  readonly posts: number;
+  /** The record hash of the last of them; `undefined` if there is none. */
+  readonly head: string | undefined;
+  /**
+   * What the member had beyond `head`. `unfinished` counts its own posts that were not certified.
+   * `staged` means that it had voted for a further record, which others may have certified.
+   */
+  readonly pending: { readonly unfinished: number; readonly staged: boolean };
+  /** When, by the member's own clock: RFC 3339, in UTC. */
+  readonly time: string;
+}
+
+/**
+ * Why a file does not verify.
+ *
+ * - `malformed`, `older-format`, `newer-format`: a line cannot be read.
+ * - `other-registry`: the file does not belong to the given key.
+ * - `altered`: a hash or a signature does not match.
+ * - `out-of-order`: a line was removed, repeated or moved.
+ * - `cut`: the file ends within a line, or before the ending that its header promises.
+ * - `posts-removed`: a member signed for more posts than the file has.
+ * - `foreign-ending`, `foreign-timestamp`: that line is forged, or was made for another file.
+ */
+export type ExportProblem =
+  | "malformed"
+  | "older-format"
+  | "newer-format"
+  | "other-registry"
+  | "altered"
+  | "out-of-order"
+  | "cut"
+  | "posts-removed"
+  | "foreign-ending"
+  | "foreign-timestamp";
+
+/** The verified contents of a file, up to the first invalid line if there is one. */
+interface Found {
+  readonly conversationId: string | undefined;
+  /** The members, whose cards the Registry's key signed. */
+  readonly members: readonly Member[];
+  /** The posts, with their signers and durability voters. Positions count from the file's first post. */
+  readonly posts: readonly HistoryEntry[];
+  /** The first anchor, if the file begins with the first post, and every re-anchor with its voters. */
+  readonly anchors: readonly AnchorEntry[];
+  /** The record hash of the last post; `undefined` if there is none. */
+  readonly head: string | undefined;
+}
+
+/**
+ * The result for a valid file. These were verified:
+ *
+ * - the members' cards, with the Registry's key;
+ * - each post's membership, intent, action, record and anchor hashes;
+ * - each post's action signatures and durability votes, as many as a conversation of this size requires;
+ * - each re-anchor's votes, and that each item follows the previous one.
+ *
+ * That proves the history up to `head`, if fewer than a third of the members are dishonest. That no later post existed is only the
+ * word of the members in `complete`. `checkExport` also looks for the ways in which a valid file can mislead.
+ */
+export interface VerifiedExport extends Found {
+  readonly verified: true;
+  readonly conversationId: string;
+  /** Whether the file begins with the conversation's first post. Always true unless an excerpt was asked for. */
+  readonly fromFirstPost: boolean;
+  /**
+   * Who signed where the history ends, the exporter first. Empty for an excerpt or a bare history. **Anybody can strip a file to a
+   * shorter bare history**, so check this list if the end matters. A device signs only for itself: its user's other
+   * devices have their own conversations.
+   */
+  readonly complete: readonly Completeness[];
+  /** The file existed before this time, by the Registry's clock: RFC 3339, in UTC. `undefined` without a timestamp. */
+  readonly existedBefore: string | undefined;
+  /** Each member's state at that time. **Unless it is `active`, a thief may have signed after a retirement.** Empty without a timestamp. */
+  readonly states: readonly SignerState[];
+}
+
+/** The result for a file with an invalid line. It includes the verified contents before that line. */
+export interface FailedExport extends Found {
+  readonly verified: false;
+  /** The number of the invalid line, from 1. */
+  readonly line: number;
+  readonly problem: ExportProblem;
+  /** A human-readable description of the problem. */
+  readonly reason: string;
+}
+
+/** The result of `verify`. */
+export type ExportVerification = VerifiedExport | FailedExport;
+
+const checkOptions = /* @__PURE__ */ optionCheck<VerifyOptions>({
+  excerpt: true,
+  signal: true,
+  onProgress: true,
+  wasm: true,
+});
+
+/** How long verification runs before it yields to the event loop. */
+const SLICE_MS = 12;
+
+/**
+ * Verifies an export with the key of the Registry that issued its members' cards.
+ *
+ * Get the key from a source you trust, not together with the file: a forger could supply both. `Endpoint.registryKey()`
+ * returns the key that an agent trusts. If you have only its fingerprint, use `checkExport` from `@conclave/client/verify`.
+ *
+ * An invalid file does not throw; the result has `verified: false`.
+ *
+ * @example In Node, with a file and a key on disk:
+ * ```js
+ * import { createReadStream } from "node:fs";
+ * import { readFile } from "node:fs/promises";
+ * import { verify } from "@conclave/client/verify";
+ *
+ * const [file, key] = process.argv.slice(2);
+ * const result = await verify(createReadStream(file), JSON.parse(await readFile(key, "utf8")));
+ * if (result.verified) console.log(`${result.posts.length} posts, up to ${result.head}`);
+ * else console.error(`line ${result.line}: ${result.reason}`);
+ * ```
+ *
+ * @throws {@link ConclaveError} for invalid arguments or if the module cannot be loaded, the signal's
+ * reason, or any error from reading the file.
+ */
+export async function verify(
+  file: ExportFile,
+  registryKey: Ed25519Jwk,
+  options: VerifyOptions = {},
+): Promise<ExportVerification> {
+  checkOptions(options);
+  const { excerpt = false, signal, onProgress, wasm } = options;
+  signal?.throwIfAborted();
+  const key = keyText(registryKey);
+  const chunks = chunksOf(file);
+  const { Verifier } = await abortable(loadCore(wasm), signal);
+  const verifier = Verifier.create(key, String(registryKey.rotations ?? ""), excerpt);
+  if (verifier === undefined) throw invalidOptions("`registryKey` is not an Ed25519 public key with valid rotations");
+  const lineBytesMax = Verifier.line_bytes_max();
+  const found = new Collector();
+  const progress = { lines: 0, posts: 0, bytes: 0 };
+  let since = performance.now();
+  try {
+    const refuse = (refusal: string): FailedExport => ({
+      verified: false,
+      ...(JSON.parse(refusal) as Pick<FailedExport, "line" | "problem" | "reason">),
+      ...found.result(),
+    });
+    const buffer = new LineBuffer(lineBytesMax);
+    for (;;) {
+      const { done, value } = await abortable(chunks.next(), signal);
+      if (done === true) break;
+      if (!isBytes(value)) throw invalidOptions("the file does not consist of bytes");
+      let start = 0;
+      for (let end = value.indexOf(LINE_FEED); end >= 0; end = value.indexOf(LINE_FEED, start)) {
+        const line = buffer.end(value.subarray(start, end));
+        start = end + 1;
+        const refusal = verifier.line(line);
+        if (refusal !== undefined) return refuse(refusal);
+        found.take(line);
+        // The members are in the second line of a file with a header.
+        if (progress.lines === 1) await found.nameUsers();
+        progress.lines += 1;
+        progress.bytes += line.length + 1;
+        progress.posts = found.posts.length;
+        if (performance.now() - since > SLICE_MS) {
+          onProgress?.({ ...progress });
+          await yieldToPage();
+          signal?.throwIfAborted();
+          since = performance.now();
+        }
+      }
+      buffer.add(value.subarray(start));
+      // If the unfinished line is already too long, let the verifier reject it now.
+      const refusal = buffer.length > lineBytesMax ? verifier.line(buffer.end()) : undefined;
+      if (refusal !== undefined) return refuse(refusal);
+    }
+    const refusal = verifier.end(buffer.end());
+    if (refusal !== undefined) return refuse(refusal);
+    onProgress?.({ ...progress });
+    return { verified: true, ...found.verified() };
+  } finally {
+    verifier.free();
+    // Release a partly read file. Do not wait after an abort, because a pending read may never finish.
+    // Expected: the read error again, which the caller gets from the loop.
+    const left = chunks.return?.(undefined)?.catch(() => undefined);
+    if (signal?.aborted !== true) await left;
+  }
+}
+
+const LINE_FEED = 0x0a;
+
+/** Collects the members, posts and anchors of the verified lines. */
+class Collector {
+  #conversationId: string | undefined;
+  #members: Members = new Map();
+  #userIds: readonly string[] = [];
+  readonly posts: HistoryEntry[] = [];
+  readonly #anchors: AnchorEntry[] = [];
+  readonly #complete: Completeness[] = [];
+  #timestamp: TimestampLine | undefined;
+  readonly #utf8 = new TextDecoder();
+
+  take(bytes: Uint8Array): void {
+    const line = this.#utf8.decode(bytes);
+    const item = JSON.parse(line) as
+      | CertifiedRecord
+      | CompletedReanchor
+      | HeadLine
+      | TimestampLine
+      | { readonly kind: "export_header"; readonly users?: readonly string[] };
+    if (item.kind === "export_header") {
+      this.#userIds = item.users ?? [];
+      return;
+    }
+    if (this.#conversationId === undefined) {
+      const { conversationId, members } = readDescriptor(line);
+      this.#conversationId = conversationId;
+      this.#members = members;
+      return;
+    }
+    if (item.kind === "export_timestamp") {
+      this.#timestamp = item;
+      return;
+    }
+    if ("member" in item) {
+      const { kind, member, records: posts, recordHash, time, unfinished, staged } = item;
+      const agent = addressOf(this.#members, member);
+      this.#complete.unshift({
+        agent,
+        isExporter: kind === "export_ending",
+        posts,
+        head: posts > 0 ? recordHash : undefined,
+        pending: { unfinished, staged },
+        time,
+      });
+      return;
+    }
+    if (item.kind === "completed_reanchor") {
+      this.#anchors.push(anchorOf(item, this.posts.length, this.#members));
+      return;
+    }
+    const first = firstAnchorOf(item);
+    if (first !== undefined) this.#anchors.push(first);
+    this.posts.push(entryOf(item, this.posts.length, this.#members));
+  }
+
+  /** Gives each device the user id of the header that its card has the hash of. */
+  async nameUsers(): Promise<void> {
+    const named = new Map(this.#members);
+    for (const userId of new Set(this.#userIds)) {
+      for (const [id, member] of this.#members)
+        if (await isDeviceOf(member, userId)) named.set(id, { ...member, user: `user:${userId}` });
+    }
+    this.#members = named;
+  }
+
+  result(): Found {
+    return {
+      conversationId: this.#conversationId,
+      members: [...this.#members.values()],
+      posts: this.posts,
+      anchors: this.#anchors,
+      head: this.posts.at(-1)?.recordHash,
+    };
+  }
+
+  verified(): Omit<VerifiedExport, "verified"> {
+    const fromFirstPost =
+      this.posts[0]?.previousRecordHash === null || (this.posts.length === 0 && this.#anchors.length === 0);
+    return {
+      ...this.result(),
+      conversationId: this.#conversationId ?? "",
+      fromFirstPost,
+      complete: this.#complete,
+      existedBefore: this.#timestamp?.time,
+      states: signerStates(this.#members.values(), this.#timestamp),
+    };
+  }
+}
+
+/** The key as canonical JSON. */
+function keyText(key: Ed25519Jwk): string {
+  if (typeof key === "string") {
+    throw invalidOptions("a thumbprint verifies no signature: give the Registry's key itself, as a JWK");
+  }
+  const json = keyJson(key);
+  if (json === undefined) throw invalidOptions("`registryKey` is not a key");
+  return json;
+}
+
+type Chunks = AsyncIterator<Uint8Array, unknown, undefined>;
+
+function chunksOf(file: ExportFile): Chunks {
+  if (typeof file === "string") return once(new TextEncoder().encode(file));
+  if (isBytes(file)) return once(file);
+  if (isArrayBuffer(file)) return once(new Uint8Array(file));
+  if (isBlob(file)) return streamed(streamOf(file));
+  if (typeof file === "object" && file !== null) {
+    // Prefer the reader: a stream's own iterator cannot be cancelled during a read.
+    if ("getReader" in file) return streamed(file);
+    if (Symbol.asyncIterator in file) return file[Symbol.asyncIterator]();
+  }
+  throw invalidOptions("the file is not a Blob, a text, bytes, or a stream or iterable of bytes");
+}
+
+async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array, undefined, undefined> {
+  yield bytes;
+  return undefined;
+}
+
+/** Iterates over a stream's chunks. Can be cancelled during a read. */
+function streamed(stream: ReadableStream<Uint8Array>): Chunks {
+  const reader = stream.getReader();
+  return {
+    next: () => reader.read(),
+    return: async () => {
+      await reader.cancel();
+      return { done: true, value: undefined };
+    },
+  };
+}
+
+/** Buffers an unfinished line, up to one byte more than the line limit. */
+class LineBuffer {
+  length = 0;
+  #chunks: Uint8Array[] = [];
+  readonly #most: number;
+
+  constructor(lineBytesMax: number) {
+    this.#most = lineBytesMax + 1;
+  }
+
+  add(chunk: Uint8Array): void {
+    const kept = chunk.subarray(0, this.#most - this.length);
+    this.#chunks.push(kept);
+    this.length += kept.length;
+  }
+
+  /** Returns the buffered chunks joined with `last`, and empties the buffer. */
+  end(last: Uint8Array = new Uint8Array()): Uint8Array {
+    if (this.length === 0) return last.subarray(0, this.#most);
+    this.add(last);
+    const line = new Uint8Array(this.length);
+    let at = 0;
+    for (const chunk of this.#chunks) {
+      line.set(chunk, at);
+      at += chunk.length;
+    }
+    this.#chunks = [];
+    this.length = 0;
+    return line;
+  }
+}

@@ -1,0 +1,286 @@
+/**
+ * A browser keeps an agent's store in IndexedDB. This implements the `Database` of `host.ts` on it.
+ *
+ * No promise wrapper is used. One callback reads the results, decides and writes, so a transaction cannot end in between.
+ *
+ * A connection runs one transaction at a time. If a worker ends with two, WebKit can keep one of them open, and every later page
+ * then waits for it (https://bugs.webkit.org/show_bug.cgi?id=324094).
+ */
+import { ConclaveError, type ErrorCode, storageFull } from "../../rules/errors.js";
+import { describeError } from "../../rules/util/foreign_error.js";
+import { isError } from "../../rules/util/kinds.js";
+import { RestartLimit } from "../../rules/util/restart_limit.js";
+import { Semaphore } from "../../rules/util/semaphore.js";
+import { sleep } from "../../time/timer.js";
+import { denied } from "./environment.js";
+import type { Change, Database, Decide, Key, Lookup, Row } from "../host.js";
+
+/** How long an upgrade waits for other pages to close the database. This package closes it immediately. */
+const BLOCKED_WAIT_MS = 5_000;
+
+const CODES: Readonly<Record<string, ErrorCode>> = {
+  QuotaExceededError: "quota-exceeded",
+  // Thrown in private windows and when storage is blocked.
+  SecurityError: "store-unavailable",
+  NotAllowedError: "store-unavailable",
+  // The connection was closed, or the database upgraded, between two of our steps.
+  InvalidStateError: "closed",
+  VersionError: "closed",
+};
+
+/** The open connections, each with a function that aborts its transaction and closes it. */
+const connections = new Map<IDBDatabase, () => void>();
+
+/** For each store whose lock this page or worker holds, what to call after a *fault*: a failure that a new connection may mend. */
+const faultListeners = new Map<string, (reason: string) => void>();
+
+/** A store's other databases have its name, a space and a suffix, such as `key` or `files`. */
+const belongsTo = (store: string, name: string): boolean => `${name} `.startsWith(`${store} `);
+
+/** Safari fails every request in this way once it has lost its storage process, as it can during a sleep. */
+const isUnknown = (thrown: unknown): boolean => isError(thrown) && thrown.name === "UnknownError";
+
+/** Chromium also gives an `UnknownError` to a frame that may not store. Such a frame gets no locks either. */
+const isDenied = (): Promise<boolean> =>
+  navigator.locks.query().then(
+    () => false,
+    // Expected: a SecurityError, which is the answer.
+    () => true,
+  );
+
+/** See `Peers.onFault`. The caller has the store's lock. */
+export function onFault(store: string, signal: AbortSignal, callback: (reason: string) => boolean): void {
+  if (signal.aborted) return;
+  faultListeners.set(store, (reason) => callback(reason) && abandon(store));
+  signal.addEventListener("abort", () => faultListeners.delete(store));
+}
+
+function reportFault(name: string, reason: string): void {
+  for (const [store, listener] of [...faultListeners]) if (belongsTo(store, name)) listener(reason);
+}
+
+/** Repeats work a few times after an `UnknownError`. It must open its own connection, and be safe to repeat. */
+export async function withRetries<T>(work: () => Promise<T>): Promise<T> {
+  const limit = new RestartLimit();
+  for (;;) {
+    try {
+      return await work();
+    } catch (thrown) {
+      if (!(thrown instanceof ConclaveError && isUnknown(thrown.cause))) throw thrown;
+      if (await isDenied()) throw denied(thrown.cause);
+      const delayMs = limit.failed(Date.now());
+      if (delayMs === undefined) throw thrown;
+      await sleep(delayMs);
+    }
+  }
+}
+
+/**
+ * Ends this context's use of a store's databases before it returns. An open transaction of a suspended page would block the tab that takes
+ * the store's lock next, and an open connection would let the old endpoint write again when the page resumes.
+ */
+export function abandon(store: string): void {
+  for (const [{ name }, interrupt] of connections) if (belongsTo(store, name)) interrupt();
+}
+
+/** Whether the browser can put `value` into IndexedDB from this context. Stores nothing. */
+export function canStore(value: unknown): Promise<boolean> {
+  return new Promise((resolve) => {
+    const request = indexedDB.open("conclave-probe");
+    request.onupgradeneeded = () => {
+      try {
+        request.result.createObjectStore("probe").put(value, 0);
+      } catch {
+        // Expected: a DataCloneError, which is the answer.
+        resolve(false);
+      }
+      abort(request.transaction as IDBTransaction);
+    };
+    request.onsuccess = request.onerror = (event) => {
+      event.preventDefault();
+      resolve(true);
+    };
+  });
+}
+
+/** `Databases.upgrade`, and with only a name `Databases.existing`. */
+export function open(
+  name: string,
+  version?: number,
+  tables: readonly string[] = [],
+  decide?: Decide,
+): Promise<Database | undefined> {
+  return new Promise<Database | undefined>((resolve, reject) => {
+    const request = indexedDB.open(name, version);
+    let failed: () => void = () => reject(request.error);
+    request.onupgradeneeded = () => {
+      const database = request.result;
+      const transaction = request.transaction as IDBTransaction;
+      try {
+        const changes = decide?.([]);
+        if (changes !== undefined) {
+          for (const table of tables) if (!database.objectStoreNames.contains(table)) database.createObjectStore(table);
+          failed = () => reject(transaction.error ?? request.error);
+          return write(transaction, changes);
+        }
+        failed = () => resolve(undefined);
+      } catch (thrown) {
+        failed = () => reject(thrown);
+      }
+      abort(transaction);
+    };
+    let wait: ReturnType<typeof setTimeout> | undefined;
+    request.onblocked = () => {
+      wait ??= setTimeout(() => {
+        // IndexedDB cannot cancel the request.
+        request.onsuccess = () => request.result.close();
+        reject(
+          new ConclaveError(
+            "store-locked",
+            "another page keeps this store open in an older release: close it and try again",
+          ),
+        );
+      }, BLOCKED_WAIT_MS);
+    };
+    request.onsuccess = () => {
+      clearTimeout(wait);
+      resolve(wrap(request.result));
+    };
+    request.onerror = (event) => {
+      // Otherwise Firefox reports a failed opening as an uncaught error.
+      event.preventDefault();
+      failed();
+    };
+  }).catch((thrown: unknown) => {
+    if (isUnknown(thrown)) reportFault(name, describeError(thrown));
+    return throwTyped(thrown, name);
+  });
+}
+
+/** The names of all databases. `undefined` if the browser does not list them. */
+export async function list(): Promise<string[] | undefined> {
+  const all = await indexedDB.databases?.().catch(throwTyped);
+  return all?.map(({ name = "" }) => name);
+}
+
+/** See `Host.remove`. */
+export function remove(name: string): Promise<void> {
+  return new Promise<void>((resolve, reject) => {
+    const request = indexedDB.deleteDatabase(name);
+    request.onsuccess = () => resolve();
+    request.onerror = () => reject(request.error);
+  }).catch((thrown: unknown) => throwTyped(thrown, name));
+}
+
+function wrap(database: IDBDatabase): Database {
+  const turn = new Semaphore(1);
+  const closing = new AbortController();
+  let running: { transaction: IDBTransaction; reject: (reason: unknown) => void } | undefined;
+  const close = (): void => {
+    closing.abort(new ConclaveError("closed", "the database is closed"));
+    connections.delete(database);
+    database.close();
+  };
+  connections.set(database, () => {
+    close();
+    if (running === undefined) return;
+    // Too late for a transaction that is committing. As after a crash, its writes then stay and nothing follows them.
+    abort(running.transaction);
+    running.reject(new ConclaveError("closed", "the page was suspended"));
+  });
+  database.onclose = () => {
+    const reason = "the browser closed the database";
+    if (connections.has(database)) reportFault(database.name, reason);
+    close();
+    wrapped.onLost?.(reason);
+  };
+  database.onversionchange = () => {
+    close();
+    wrapped.onLost?.("another page upgrades or deletes the database");
+  };
+  const transact: Database["transact"] = (isWrite, tables, lookups, decide) =>
+    new Promise<void>((resolve, reject) => {
+      const transaction = database.transaction(
+        [...tables],
+        isWrite ? "readwrite" : "readonly",
+        isWrite ? { durability: "strict" } : {},
+      );
+      running = { transaction, reject };
+      transaction.oncomplete = () => resolve();
+      transaction.onabort = () =>
+        reject(
+          transaction.error ?? new ConclaveError("closed", "the transaction was aborted: the database is closing"),
+        );
+      const reads = lookups.map((lookup) => read(transaction, lookup));
+      const finish = (): void => {
+        try {
+          write(transaction, decide(reads.map(({ rows }) => rows())) ?? []);
+        } catch (thrown) {
+          transaction.onabort = () => reject(thrown);
+          abort(transaction);
+        }
+      };
+      // A transaction's requests finish in order, so all results are there after the last.
+      const last = reads.at(-1)?.request;
+      if (last === undefined) finish();
+      else last.onsuccess = finish;
+    }).catch((thrown: unknown) => {
+      // A browser may refuse or abort a transaction before it says that it has closed the connection.
+      const isLost =
+        isUnknown(thrown) || (isError(thrown) && ["InvalidStateError", "AbortError"].includes(thrown.name));
+      if (isLost && connections.has(database)) reportFault(database.name, describeError(thrown));
+      return throwTyped(thrown, database.name);
+    });
+  const wrapped: Database = {
+    version: database.version,
+    tables: [...database.objectStoreNames],
+    transact: (...request) => turn.run(closing.signal, () => transact(...request).finally(() => (running = undefined))),
+    close,
+  };
+  return wrapped;
+}
+
+function read(
+  transaction: IDBTransaction,
+  [table, kind, key, limit, end]: Lookup,
+): { request: IDBRequest; rows(): Row[] } {
+  const store = transaction.objectStore(table);
+  if (kind === "at") {
+    const request = store.get(key as IDBValidKey);
+    return { request, rows: () => (request.result === undefined ? [] : [[key, request.result]]) };
+  }
+  // An array sorts after every number and string, so it serves as an upper bound.
+  const range =
+    kind === "below"
+      ? IDBKeyRange.bound(key, [...key, []], false, true)
+      : IDBKeyRange.bound(key, end ?? [[]], true, true);
+  const values = store.getAll(range, limit);
+  const keys = store.getAllKeys(range, limit);
+  const pair = (found: readonly unknown[]): Row[] => keys.result.map((rowKey, index) => [rowKey as Key, found[index]]);
+  return { request: keys, rows: () => pair(values.result) };
+}
+
+function write(transaction: IDBTransaction, changes: readonly Change[]): void {
+  for (const [table, key, value] of changes) {
+    const store = transaction.objectStore(table);
+    if (key === undefined) store.clear();
+    else if (value === undefined) store.delete(key as IDBValidKey);
+    else store.put(value, key as IDBValidKey);
+  }
+}
+
+function abort(transaction: IDBTransaction): void {
+  try {
+    transaction.abort();
+  } catch {
+    // Expected: an InvalidStateError, if it has already aborted or committed.
+  }
+}
+
+function throwTyped(cause: unknown, database?: string): never {
+  if (cause instanceof ConclaveError) throw cause;
+  const code = (isError(cause) && CODES[cause.name]) || "persistence-failed";
+  if (code === "quota-exceeded") throw storageFull(cause);
+  const message = describeError(cause) + (database === undefined ? "" : ` (in the database "${database}")`);
+  throw new ConclaveError(code, message, { cause });
+}

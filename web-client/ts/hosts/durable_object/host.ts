@@ -1,0 +1,44 @@
+/**
+ * Each platform stores data and takes locks in its own way, and a `Host` hides that. This is the one for a Durable Object. It needs no
+ * lock: the platform runs one instance of an object, and that opens one endpoint at a time.
+ */
+import { OBJECT_FILE_BYTES_MAX } from "../../rules/content/fields.js";
+import { NEARLY_FULL_BYTES, QUOTA_BYTES } from "../../rules/object/capacity.js";
+import type { Host } from "../host.js";
+import { NO_PEERS } from "../no_peers.js";
+import { PASSED_STORE } from "../select.js";
+import { storeDatabases } from "../store_databases.js";
+import { ObjectDatabase } from "./database.js";
+import type { ObjectStorage } from "./storage.js";
+
+/** An app can replace an object's agent with a new one. `prefix` keeps each agent's databases apart from those of the earlier ones. */
+export function objectHost(storage: ObjectStorage, onError: (error: Error) => void, prefix = ""): Host {
+  return {
+    lazy: { onError },
+    valuesQuota: { bytesMax: NEARLY_FULL_BYTES, storeBytes: () => storage.sql.databaseSize },
+    describe: () => "this Durable Object",
+    fileBytesMax: OBJECT_FILE_BYTES_MAX,
+    peers: () => NO_PEERS,
+    withLock: (_store, action) => action(),
+    // The seed of the agent's key is not encrypted, because the key for that would have to lie beside it.
+    vault: () => ({ wrap: async (seed) => seed, unwrap: async (seed) => seed, destroy: async () => undefined }),
+    usage: async () => ({ persisted: true, usage: storage.sql.databaseSize, quota: QUOTA_BYTES }),
+    existing: async (name) => ObjectDatabase.existing(storage, prefix + name),
+    remove: async (name) => ObjectDatabase.existing(storage, prefix + name)?.remove(),
+
+    async upgrade(name, version, tables, decide) {
+      const changes = decide([]);
+      return changes && ObjectDatabase.upgrade(storage, prefix + name, { version, tables }, changes);
+    },
+  };
+}
+
+/** Deletes a part of the store with this prefix, so that no call takes long. */
+export function shrinkStore(storage: ObjectStorage, prefix: string): "smaller" | "gone" {
+  for (const name of storeDatabases(PASSED_STORE)) {
+    const database = ObjectDatabase.existing(storage, prefix + name);
+    if (database?.deleteSomeRows()) return "smaller";
+    database?.remove();
+  }
+  return "gone";
+}

@@ -1,0 +1,121 @@
+/**
+ * The file of a moved agent contains its key and its history, so it is encrypted with a passphrase. This writes and reads that file.
+ * `docs/decisions/0025-keys.md` has the layout.
+ *
+ * After a header come frames, each encrypted with its number as the nonce. The first and the last frame are empty: the first
+ * tests the passphrase, and the last shows that the file is complete. Each frame between them is one page of rows.
+ */
+import { ConclaveError } from "../../rules/errors.js";
+import { describeError } from "../../rules/util/foreign_error.js";
+import type { Page } from "./tables.js";
+
+const MAGIC = "conclave-move/1\n";
+const SALT_BYTES = 16;
+const LENGTH_BYTES = 4;
+const TAG_BYTES = 16;
+/** The magic text, the salt and the first frame. Their SHA-256 follows, so that damage is not mistaken for a wrong passphrase. */
+const HEADER_BYTES = MAGIC.length + SALT_BYTES + LENGTH_BYTES + TAG_BYTES;
+const CHECKSUM_BYTES = 32;
+/** OWASP's figure for PBKDF2-HMAC-SHA256. It is not read from the file, so a file cannot keep its reader busy. */
+const ITERATIONS = 600_000;
+const LINE_FEED = 10;
+
+/** Returns an encrypted file of the pages that `fill` writes, one after another. */
+export async function sealFile(
+  passphrase: string,
+  fill: (write: (page: Page) => Promise<void>) => Promise<void>,
+): Promise<Blob> {
+  const salt = crypto.getRandomValues(new Uint8Array(SALT_BYTES));
+  const encrypt = await frameCipher("encrypt", passphrase, salt);
+  const frame = async (...parts: (string | Uint8Array)[]): Promise<Blob> => {
+    const sealed = await encrypt(await new Blob(parts as BlobPart[]).arrayBuffer());
+    return new Blob([bigEndian(sealed.byteLength, LENGTH_BYTES), sealed]);
+  };
+  const header = await new Blob([MAGIC, salt, await frame()]).arrayBuffer();
+  const parts: BlobPart[] = [header, await crypto.subtle.digest("SHA-256", header)];
+  await fill(async ({ table, keys, values }) => {
+    parts.push(await frame(`${JSON.stringify([table, keys, values.map(({ length }) => length)])}\n`, ...values));
+  });
+  return new Blob([...parts, await frame()], { type: "application/octet-stream" });
+}
+
+/**
+ * Decrypts and checks a whole file.
+ *
+ * @throws {@link ConclaveError} `wrong-passphrase` or `invalid-file`
+ */
+export async function openFile(file: Blob, passphrase: string): Promise<Page[]> {
+  let offset = 0;
+  const read = async (length: number): Promise<ArrayBuffer> => {
+    if (offset + length > file.size) throw new RangeError("it ends too early");
+    return file.slice(offset, (offset += length)).arrayBuffer();
+  };
+  try {
+    const header = await read(HEADER_BYTES);
+    if (!new TextDecoder().decode(header).startsWith(MAGIC))
+      throw new TypeError("it is another kind of file, or from a newer release");
+    const checksum = new Uint8Array(await crypto.subtle.digest("SHA-256", header));
+    if (checksum.join() !== new Uint8Array(await read(CHECKSUM_BYTES)).join())
+      throw new TypeError("its header was changed");
+    const decrypt = await frameCipher("decrypt", passphrase, header.slice(MAGIC.length, MAGIC.length + SALT_BYTES));
+    // Expected: Web Crypto's OperationError, which gives no reason.
+    await decrypt(header.slice(-TAG_BYTES)).catch(() => {
+      throw new ConclaveError("wrong-passphrase", "the passphrase does not open this file");
+    });
+    const pages: Page[] = [];
+    for (;;) {
+      const sealed = await read(new DataView(await read(LENGTH_BYTES)).getUint32(0));
+      // Expected: an OperationError again. The key is right, so the bytes are wrong.
+      const frame = await decrypt(sealed).catch(() => Promise.reject(new TypeError("its content was changed")));
+      if (frame.byteLength === 0) break;
+      pages.push(parsePage(new Uint8Array(frame)));
+    }
+    if (offset < file.size) throw new RangeError("it has bytes after its end");
+    return pages;
+  } catch (cause) {
+    if (cause instanceof ConclaveError) throw cause;
+    throw new ConclaveError("invalid-file", `reading the file stopped at byte ${offset}: ${describeError(cause)}`, {
+      cause,
+    });
+  }
+}
+
+/** Throws if the frame has any other shape than a page. */
+function parsePage(frame: Uint8Array): Page {
+  let offset = frame.indexOf(LINE_FEED) + 1;
+  const [table, keys, lengths] = JSON.parse(new TextDecoder().decode(frame.subarray(0, offset))) as [
+    string,
+    Page["keys"],
+    number[],
+  ];
+  const isCount = (value: number): boolean => Number.isSafeInteger(value) && value >= 0;
+  const areKeys = keys.every((key) => key.every((part) => typeof part === "string" || isCount(part)));
+  const areLengths = lengths.every(isCount) && lengths.reduce((sum, length) => sum + length, offset) === frame.length;
+  if (typeof table !== "string" || !areKeys || !areLengths || keys.length !== lengths.length)
+    throw new TypeError("its rows are malformed");
+  // Copies, because IndexedDB stores the whole buffer behind a view.
+  return { table, keys, values: lengths.map((length) => frame.slice(offset, (offset += length))) };
+}
+
+/** Returns a function that encrypts or decrypts the frames of one file, in order. */
+async function frameCipher(use: "encrypt" | "decrypt", passphrase: string, salt: BufferSource) {
+  const { subtle } = crypto;
+  // Different keyboards produce different code points for the same letter.
+  const secret = await subtle.importKey(
+    "raw",
+    new TextEncoder().encode(passphrase.normalize("NFKC")),
+    "PBKDF2",
+    false,
+    ["deriveKey"],
+  );
+  const derivation = { name: "PBKDF2", hash: "SHA-256", salt, iterations: ITERATIONS };
+  const key = await subtle.deriveKey(derivation, secret, { name: "AES-GCM", length: 256 }, false, [use]);
+  let number = 0;
+  return (frame: ArrayBuffer) => subtle[use]({ name: "AES-GCM", iv: bigEndian(number++, 12) }, key, frame);
+}
+
+function bigEndian(value: number, bytes: number): ArrayBuffer {
+  const buffer = new ArrayBuffer(bytes);
+  new DataView(buffer).setUint32(bytes - 4, value);
+  return buffer;
+}

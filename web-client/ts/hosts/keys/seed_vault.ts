@@ -1,0 +1,85 @@
+/**
+ * A dump of IndexedDB must not reveal the agent's private key. So this encrypts the key's *seed*, the secret bytes from which it is made,
+ * with a WebCrypto key that cannot be exported. A script of the same origin, or somebody with the browser's profile, can still get the
+ * seed; see `docs/keys.md`.
+ */
+import { ConclaveError } from "../../rules/errors.js";
+import { fromBase64url, toBase64url } from "../../rules/util/base64url.js";
+import type { Host } from "../host.js";
+import { canStore } from "../browser/indexed_db.js";
+import { singleRow } from "../rows.js";
+
+/**
+ * Converts a seed to the form in which one store keeps it. Both forms are base64url. A host that protects the whole store in
+ * another way may return both unchanged. The caller must hold the store's lock.
+ */
+export interface SeedVault {
+  /** Returns the form to store. Everything that `unwrap` needs is durable by then. */
+  wrap(seed: string): Promise<string>;
+  /** Returns the seed, or `undefined` if its wrapping key is gone. */
+  unwrap(stored: string): Promise<string | undefined>;
+  /** Deletes the wrapping key. */
+  destroy(): Promise<void>;
+}
+
+const NONCE_BYTES = 12;
+/** The name of the only table, and the key of its only row. */
+const KEY = "key";
+
+const newKey = () => crypto.subtle.generateKey({ name: "AES-GCM", length: 256 }, false, ["encrypt", "decrypt"]);
+
+/**
+ * In a shared worker, WebKit refuses to store a `CryptoKey`, and reads a stored one as `null`. That must not look like a lost key.
+ *
+ * @throws {@link ConclaveError} `store-unavailable` if this context cannot keep a key.
+ */
+export async function requireKeyStorage(): Promise<void> {
+  if (await canStore(await newKey())) return;
+  throw new ConclaveError(
+    "store-unavailable",
+    "this browser cannot store a CryptoKey here, as WebKit cannot in a shared worker: open the agent in a page or a dedicated worker",
+  );
+}
+
+/** Returns a store's vault: an AES-GCM key that scripts cannot export. It has its own database, because a store has only bytes. */
+export function seedVault(host: Host, store: string): SeedVault {
+  const name = `${store} key`;
+  const row = singleRow(host, name, KEY, [KEY]);
+  const readKey = async (): Promise<CryptoKey | undefined> => {
+    const key = (await row.read()) as CryptoKey | null | undefined;
+    if (key === null) await requireKeyStorage();
+    return key ?? undefined;
+  };
+  return {
+    async wrap(seed) {
+      if (!(await readKey())) {
+        // If the page is suspended here, another tab may take over and make the key first.
+        await row.writeFirst(await newKey()).catch(async (thrown: unknown) => {
+          await requireKeyStorage();
+          throw thrown;
+        });
+      }
+      const iv = crypto.getRandomValues(new Uint8Array(NONCE_BYTES));
+      // Use the stored copy: a browser that cannot read the key back must fail now, before the seed depends on it.
+      const sealed = await crypto.subtle.encrypt(
+        { name: "AES-GCM", iv },
+        (await readKey()) as CryptoKey,
+        fromBase64url(seed),
+      );
+      return toBase64url(Uint8Array.of(...iv, ...new Uint8Array(sealed)));
+    },
+    async unwrap(stored) {
+      const key = await readKey();
+      if (!key) return undefined;
+      const bytes = fromBase64url(stored);
+      return crypto.subtle
+        .decrypt({ name: "AES-GCM", iv: bytes.slice(0, NONCE_BYTES) }, key, bytes.slice(NONCE_BYTES))
+        .then(
+          (seed) => toBase64url(new Uint8Array(seed)),
+          // Expected: an OperationError, if another key has encrypted the seed.
+          () => undefined,
+        );
+    },
+    destroy: () => host.remove(name),
+  };
+}

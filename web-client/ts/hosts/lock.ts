@@ -1,0 +1,78 @@
+/**
+ * Several tabs can open one store, but only one may run its agent. They must agree on which, and must notice when one of them dies. Web
+ * Locks do both: a lock is released however its tab ends, so waiting for one detects that the tab has gone.
+ */
+import { ConclaveError } from "../rules/errors.js";
+import { startTimer } from "../time/timer.js";
+import { onSuspend } from "./browser/page_lifecycle.js";
+
+/**
+ * Acquires a lock and returns its release function. The lock is also released when the page is suspended. Rejects with the signal's
+ * reason if it aborts first.
+ */
+export function acquireLock(name: string, signal: AbortSignal): Promise<() => void> {
+  return new Promise((resolve, reject) => {
+    const keep = (unlock: () => void): void => {
+      const release = (): void => {
+        stopWatching();
+        unlock();
+      };
+      const stopWatching = onSuspend(release);
+      resolve(release);
+    };
+    navigator.locks
+      .request(name, { signal }, () => new Promise<void>(keep))
+      .catch((cause: unknown) => reject(signal.aborted ? (signal.reason as unknown) : unavailable(cause)));
+  });
+}
+
+/** Calls `callback` when the current holder of the lock is gone, unless the signal aborts first. */
+export function onReleased(name: string, signal: AbortSignal, callback: () => void): void {
+  const granted = (release: () => void): void => {
+    release();
+    callback();
+  };
+  // Expected: the signal's reason.
+  acquireLock(name, signal).then(granted, () => undefined);
+}
+
+/** See `Host.withLock`. A suspended page keeps this lock, because the action would later go on deleting or replacing the store. */
+export async function withStoreLock<T>(store: string, action: () => Promise<T>, waitMs = 0): Promise<T> {
+  let isAnswered = false;
+  const deadline = new AbortController();
+  const cancel = startTimer(() => deadline.abort(locked()), waitMs);
+  try {
+    return await navigator.locks.request(
+      storeLockName(store),
+      waitMs > 0 ? { signal: deadline.signal } : { ifAvailable: true },
+      (lock) => {
+        isAnswered = true;
+        cancel();
+        if (lock === null) throw locked();
+        return action();
+      },
+    );
+  } catch (cause) {
+    // A sandboxed frame has the API, but the browser refuses every request.
+    throw isAnswered || cause instanceof ConclaveError ? cause : unavailable(cause);
+  }
+}
+
+/** The name of a store's lock and channel. */
+export const storeLockName = (store: string): string => `conclave/${store}`;
+
+/** The name of the lock that a page's worker holds while it runs. */
+export const workerLockName = (page: string): string => `${page}/worker`;
+
+/** Creates the error for a store that another context has locked. */
+export function locked(how = "another page, worker or process has this agent's store open"): ConclaveError {
+  return new ConclaveError("store-locked", how, { retryable: true });
+}
+
+function unavailable(cause: unknown): ConclaveError {
+  return new ConclaveError(
+    "store-unavailable",
+    "this browser offers no Web Locks here (they need a secure context, and a frame that may store)",
+    { cause },
+  );
+}

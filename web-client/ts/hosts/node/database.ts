@@ -1,0 +1,153 @@
+/**
+ * Node, Bun and Deno have no IndexedDB, so their stores are in SQLite. Each table has the columns `key` and `value`, and the values
+ * are the same bytes as in IndexedDB.
+ */
+import type { DatabaseSync, StatementSync } from "node:sqlite";
+import { setImmediate } from "node:timers/promises";
+import { ConclaveError } from "../../rules/errors.js";
+import type { Change, Database, Decide, Lookup } from "../host.js";
+import { createTable, readTable, type RunSql, writeTable } from "../sql_tables.js";
+import type { Medium } from "./medium.js";
+import { storeError } from "./sqlite.js";
+
+/** "CNCL", in the header of every store. */
+const APPLICATION_ID = 0x434e434c;
+
+/** How long to wait while another connection recovers or checkpoints the write-ahead log. */
+const BUSY_WAIT_MS = 2_000;
+
+/** The rows with the agent's key and its *card*, the Registry's signed record of its name and key; see `src/endpoint/identity.rs`. */
+const isIdentity = ([table, key]: Change): boolean =>
+  table === "local" && key?.length === 1 && (key[0] === "agent" || key[0] === "own-card");
+
+export class SqliteDatabase implements Database {
+  version = 0;
+  tables: readonly string[] = [];
+  readonly #medium: Medium;
+  #sqlite: DatabaseSync | undefined;
+  /** At most six statements for each table. */
+  readonly #statements = new Map<string, StatementSync>();
+  readonly #run: RunSql = (statement, ...values) => this.#prepare(statement).all(...values);
+  /** The result of `#readFence` when the connection was opened. A write is refused once that result has changed. */
+  #fence = "";
+  #hasWritten = false;
+
+  /** @throws {@link ConclaveError} */
+  private constructor(medium: Medium, upgrade?: (database: SqliteDatabase) => void) {
+    this.#medium = medium;
+    try {
+      this.#sqlite = medium.connect(upgrade !== undefined);
+      // On macOS, only `fullfsync` reaches the disk. None of these settings changes the file.
+      this.#sqlite.exec(
+        `PRAGMA busy_timeout = ${BUSY_WAIT_MS}; PRAGMA synchronous = FULL; PRAGMA fullfsync = 1; PRAGMA checkpoint_fullfsync = 1; PRAGMA secure_delete = FAST`,
+      );
+      upgrade?.(this);
+      this.#fence = this.#readFence();
+      this.version = this.#pragma("user_version");
+      // Mark another program's tables, so that none of them is taken for ours and the file is refused.
+      const mark = this.#pragma("application_id") === APPLICATION_ID ? "" : "foreign ";
+      this.tables = this.#prepare("SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'sqlite_*'")
+        .all()
+        .map(({ name }) => `${mark}${String(name)}`);
+    } catch (thrown) {
+      this.close();
+      throw storeError(medium.name, thrown);
+    }
+  }
+
+  /** See `Databases.existing`. */
+  static existing(medium: Medium): SqliteDatabase | undefined {
+    return medium.exists() ? new SqliteDatabase(medium) : undefined;
+  }
+
+  /** See `Databases.upgrade`. */
+  static upgrade(
+    medium: Medium,
+    version: number,
+    tables: readonly string[],
+    changes: readonly Change[],
+  ): SqliteDatabase {
+    return new SqliteDatabase(medium, (database) => {
+      const sqlite = database.#open();
+      sqlite.exec("PRAGMA journal_mode = WAL");
+      database.#transaction(true, () => {
+        if (database.#pragma("user_version") >= version) throw database.#overtaken();
+        sqlite.exec(`PRAGMA application_id = ${APPLICATION_ID}; PRAGMA user_version = ${version}`);
+        for (const table of tables) sqlite.exec(createTable(table));
+        return changes;
+      });
+    });
+  }
+
+  async transact(
+    isWrite: boolean,
+    _tables: readonly string[],
+    lookups: readonly Lookup[],
+    decide: Decide,
+  ): Promise<void> {
+    this.#transaction(isWrite, () => {
+      if (isWrite && this.#readFence() !== this.#fence) throw this.#overtaken();
+      return decide(lookups.map((lookup) => readTable(this.#run, lookup))) ?? [];
+    });
+    // SQLite is synchronous. Without this, reading a long history would block the event loop.
+    await setImmediate();
+  }
+
+  close(): void {
+    this.#statements.clear();
+    if (this.#sqlite !== undefined) this.#medium.disconnect(this.#sqlite);
+    this.#sqlite = undefined;
+  }
+
+  /**
+   * A value that changes when another connection commits, or when the file is replaced. That happens only if the lock was lost,
+   * for example because its file was deleted. The engine no longer knows what the agent has signed, so it must not write.
+   */
+  #readFence(): string {
+    return `${this.#pragma("data_version")} ${this.#medium.identity()}`;
+  }
+
+  #overtaken(): ConclaveError {
+    return new ConclaveError(
+      "closed",
+      `another process changed, moved or deleted ${this.#medium.name}: open the agent again`,
+    );
+  }
+
+  /** Writes the changes that `work` returns. */
+  #transaction(isWrite: boolean, work: () => readonly Change[]): void {
+    const sqlite = this.#open();
+    try {
+      sqlite.exec(isWrite ? "BEGIN IMMEDIATE" : "BEGIN");
+      if (isWrite && !this.#hasWritten) this.#medium.protect();
+      this.#hasWritten ||= isWrite;
+      const changes = work();
+      for (const change of changes) writeTable(this.#run, change);
+      sqlite.exec("COMMIT");
+      // A name is registered for good, so its key must not depend on the write-ahead log, which people take for a temporary file.
+      if (changes.some(isIdentity)) this.#medium.consolidate(sqlite);
+    } catch (thrown) {
+      try {
+        sqlite.exec("ROLLBACK");
+      } catch {
+        // Expected: "no transaction is active", because SQLite rolls back by itself on a full disk.
+      }
+      throw storeError(this.#medium.name, thrown);
+    }
+  }
+
+  #pragma(name: string): number {
+    return Number(this.#prepare(`PRAGMA ${name}`).get()?.[name]);
+  }
+
+  #prepare(sql: string): StatementSync {
+    const statement = this.#statements.get(sql) ?? this.#open().prepare(sql);
+    this.#statements.set(sql, statement);
+    return statement;
+  }
+
+  #open(): DatabaseSync {
+    if (this.#sqlite === undefined) throw new ConclaveError("closed", "the store is closed");
+    return this.#sqlite;
+  }
+}

@@ -1,0 +1,100 @@
+/**
+ * A push must not bring back the notifications that the user has dismissed. So this file stores a cursor into the inbox, finds the
+ * posts that no earlier push has shown, and decides how each is announced. Start at `unseenPosts`.
+ *
+ * The *plain* notification is the generic one that a push shows at once, before any post is fetched.
+ */
+import type { Endpoint } from "../endpoint/index.js";
+import { looksLikeDevice } from "../rules/addresses.js";
+import type { PostEvent } from "../rules/events.js";
+import type { AgentAddress, Contact, Message, Party } from "../rules/types.js";
+import type { PostReader } from "../endpoint/posts/reader.js";
+import { isLookupFailure } from "../users/directory.js";
+import type { Judge } from "../users/judge.js";
+
+const SEEN = "notifications/seen";
+
+/** One call shows at most this many posts: the newest. */
+const POSTS_MAX = 8;
+
+/** The stored cursor. */
+interface Seen {
+  /** The `sequence` after that of the last delivery. */
+  readonly from: number;
+  /** The posts that were not certified yet. They return as deliveries. */
+  readonly hashes: readonly string[];
+}
+
+type NewPost = PostEvent | Message;
+
+/** What has arrived since the cursor. */
+export interface Unseen {
+  /** The posts to describe, oldest first and each with who it is from. */
+  readonly posts: ReadonlyMap<NewPost, Party>;
+  /** Whether only the plain notification stands for something: an invitation, or a post whose text must not be shown. */
+  readonly hasOthers: boolean;
+}
+
+/** Passes what is new to `show`, and then remembers it. */
+export async function unseenPosts(
+  { endpoint, reader, judge }: { endpoint: Endpoint; reader: PostReader; judge: Judge },
+  show: (unseen: Unseen) => Promise<void>,
+): Promise<void> {
+  const contacts = await endpoint.contacts();
+  const known = contacts.filter(({ standing }) => standing === "known").map(({ agent }) => agent);
+  const seen = (await endpoint.values.get<Seen>(SEEN)) ?? { from: 0, hashes: [] };
+  // Before the inbox: a post that is certified in between is then found twice, and not lost.
+  const unfinished = endpoint.state.posts.filter(({ author }) => author !== endpoint.address);
+  const cursor = reader.cursor(seen.from);
+  const certified: Message[] = [];
+  for await (const { message } of cursor.read()) certified.push(message);
+
+  const passed = new Set(seen.hashes);
+  const posts = [...certified, ...unfinished].filter(({ hash }) => !passed.has(hash));
+  const trusted = new Set([...known, ...(await otherDevicesOfKnownUsers(endpoint, contacts, posts))]);
+  const described: [NewPost, Party][] = [];
+  let hasOthers = endpoint.state.invitations.length > 0;
+  for (const post of posts) {
+    if (passed.has(post.hash)) continue;
+    passed.add(post.hash);
+    // A stranger's post causes no lookup.
+    const judgement = trusted.has(post.author) ? await judge.check(post.address, post) : undefined;
+    // If the Registry has not named the user, only the device's name is left, which means nothing to a person.
+    if (judgement?.device === "ok" && !looksLikeDevice(judgement.from)) described.push([post, judgement.from]);
+    else hasOthers = true;
+  }
+  await show({ posts: new Map(described.slice(-POSTS_MAX)), hasOthers });
+  await endpoint.values.put(SEEN, { from: cursor.position, hashes: unfinished.map(({ hash }) => hash) } satisfies Seen);
+}
+
+/**
+ * A user is known with all her devices, but `contacts` lists only those that have a direct conversation. This finds the others among the
+ * authors, such as a new browser that writes in a group. It compares their signed cards.
+ */
+async function otherDevicesOfKnownUsers(
+  endpoint: Endpoint,
+  contacts: readonly Contact[],
+  posts: readonly NewPost[],
+): Promise<AgentAddress[]> {
+  const listed = new Set(contacts.map(({ agent }) => agent));
+  const unlisted = posts.filter(({ author }) => looksLikeDevice(author) && !listed.has(author));
+  if (unlisted.length === 0) return [];
+  // A stranger's conversation causes no lookup.
+  const invited = new Set((await endpoint.invitations()).map(({ address }) => address));
+  const authors = new Set(unlisted.flatMap(({ address, author }) => (invited.has(address) ? [] : [author])));
+  if (authors.size === 0) return [];
+  const principalOf = (agent: AgentAddress) =>
+    endpoint.userRegistry.principalOf(agent).catch((thrown: unknown) => {
+      // Expected: the Registry does not answer. The post then keeps the plain notification.
+      if (!isLookupFailure(thrown)) throw thrown;
+    });
+  const users = new Set<unknown>();
+  for (const { agent, standing } of contacts)
+    if (standing === "known" && looksLikeDevice(agent)) users.add(await principalOf(agent));
+  const devices: AgentAddress[] = [];
+  for (const author of authors) {
+    const principal = await principalOf(author);
+    if (principal && users.has(principal)) devices.push(author);
+  }
+  return devices;
+}

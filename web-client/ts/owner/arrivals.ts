@@ -1,0 +1,31 @@
+/**
+ * A post's date is only its author's word. So the wasm module stores when the backend got each post of another member, in
+ * `src/endpoint/arrivals.rs`. This file reads and deletes those rows.
+ */
+import type { Database } from "../hosts/host.js";
+import { rowAt, rowsWithPrefix } from "../hosts/lookups.js";
+import { TABLE, textOf } from "./value_rows.js";
+
+const DELETED_AT_ONCE = 512;
+
+/** A group's address can be long, so a key has only its start. */
+const prefixOf = (address: string): string[] => ["arrival", ...address.split(",", 1)];
+
+/** Returns a time for each hash, in milliseconds since the epoch by the backend's clock; 0 if there is none. */
+export async function readArrivals(database: Database, address: string, hashes: readonly string[]): Promise<number[]> {
+  const lookups = hashes.map((hash) => rowAt(TABLE, [...prefixOf(address), hash]));
+  let times: number[] = [];
+  await database.transact(false, [TABLE], lookups, (found) => void (times = found.map(([row]) => Number(textOf(row)))));
+  return times;
+}
+
+/** Deletes the times of a direct conversation. */
+export async function deleteArrivals(database: Database, address: string): Promise<void> {
+  const page = rowsWithPrefix(TABLE, prefixOf(address), DELETED_AT_ONCE);
+  for (let deleted = DELETED_AT_ONCE; deleted === DELETED_AT_ONCE; ) {
+    await database.transact(true, [TABLE], [page], ([rows = []]) => {
+      deleted = rows.length;
+      return rows.map(([key]) => [TABLE, key, undefined]);
+    });
+  }
+}

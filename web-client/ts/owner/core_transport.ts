@@ -1,0 +1,154 @@
+/**
+ * The wasm module has no network of its own, so it calls the deployment through this adapter; `src/transport/call.rs` is the other
+ * side. A call never throws: a failure is a plain object. Bytes from the module are copied before a method returns, because its memory
+ * can move.
+ */
+import { askForIdentifier } from "../deployment/deployment.js";
+import { callOnce, type Rpc } from "../backend/calls.js";
+import type { Published } from "../backend/configuration.js";
+import { GET_CONFIGURATION } from "../backend/rpcs.js";
+import { SUBSCRIBE } from "../backend/streaming.js";
+import type { LimitEvent } from "../rules/events.js";
+import { ProofSource, type Sign } from "../backend/transport/agent_proof.js";
+import type { Answer, Connection } from "../backend/transport/connection.js";
+import { limitDelayOf } from "../backend/transport/details.js";
+import { isCredentialRefused, isRefusal, isRetryable } from "../backend/transport/retry.js";
+import { CallFailure, type End, localEnd } from "../backend/transport/status.js";
+import { describeError } from "../rules/util/foreign_error.js";
+import { type EarlyAnswers, Feed, type FeedEvent, GET_INSTANCE } from "./feed.js";
+import { LimitWaits } from "./limit_waits.js";
+
+/** How long a post waits for the deployment's time, after the local clock has jumped. */
+const TIME_WAIT_MS = 2_000;
+
+/** A call that failed. */
+export interface Failed {
+  /** `ErrorKind` in `src/transport/call.rs`. */
+  readonly kind:
+    | "retryable"
+    | "rate-limited"
+    | "refusal"
+    | "credential-refused"
+    | "credential-failed"
+    | "failed-precondition"
+    | "fault";
+  readonly text: string;
+  readonly routerInstance: string | undefined;
+}
+
+/** A call under way. */
+export interface Call {
+  readonly outcome: Promise<Answer | Failed>;
+  cancel(): void;
+}
+
+/** The transport that is passed to the wasm module. */
+export class CoreTransport {
+  /** Its calls carry the agent's *proof*: a short-lived token that is signed with the agent's key. */
+  readonly connection: Connection;
+  readonly #proofs = new ProofSource(() => this.#identifier());
+  /** Aborts when the deployment says that the agent is a retired device. */
+  readonly retired = this.#proofs.retired;
+  /** The calls that `connect_early` has begun, for the feed to pick up. */
+  readonly #early: EarlyAnswers = new Map();
+  #earlyConfiguration: Promise<Published | undefined> | undefined;
+  readonly #closed = new AbortController();
+  readonly #limitWaits: LimitWaits;
+  #routerInstance: string | undefined;
+  readonly #backlogBytes: number | undefined;
+  /** Called when the backend, the protocol's *Router*, names another instance id than before. It does so after a restore from a backup. */
+  onNewInstance: () => void = () => undefined;
+
+  constructor(connection: Connection, onLimit: (event: LimitEvent) => void = () => undefined, backlogBytes?: number) {
+    this.#backlogBytes = backlogBytes;
+    this.#limitWaits = new LimitWaits(onLimit);
+    this.connection = connection.forAgent(this.#proofs);
+  }
+
+  /** `undefined` until the feed has been online. */
+  get routerInstance(): string | undefined {
+    return this.#routerInstance;
+  }
+
+  /** Begins everything that the feed and the first proof need. None of it needs the agent, which may still be registering. */
+  connect_early(): void {
+    const { signal } = this.#closed;
+    // Expected: a `CallFailure`, which the connection has logged. The feed then asks again.
+    const ask = <Response>(rpc: Rpc<object, Response>, isPublic: boolean) =>
+      callOnce(this.connection, rpc, {}, { isPublic, signal }).catch(() => undefined);
+    this.#earlyConfiguration = ask(GET_CONFIGURATION, true);
+    this.#early.set(GET_CONFIGURATION, this.#earlyConfiguration).set(GET_INSTANCE, ask(GET_INSTANCE, false));
+    this.connection.prepareDuplex(SUBSCRIBE, signal);
+  }
+
+  /** Cancels what {@link connect_early} began. */
+  readonly close = (): void => this.#closed.abort();
+
+  prove_with(sign: Sign): void {
+    this.#proofs.sign = sign;
+  }
+
+  proof_refused(): Promise<void> {
+    return this.#proofs.nextRefusal();
+  }
+
+  start_call(path: string, message: Uint8Array, expectedRouterInstance: string | undefined): Call {
+    const abort = new AbortController();
+    const onLimit = (category: string, delayMs: number) => this.#limitWaits.begin(abort, category, delayMs);
+    const outcome = this.connection
+      .unary(path, message, { expectedRouterInstance, onLimit, signal: abort.signal })
+      .catch(failed);
+    let isRunning = true;
+    void outcome.then(() => {
+      isRunning = false;
+      this.#limitWaits.end(abort);
+    });
+    // The module also cancels a call that has ended. Aborting it would build an exception with a stack trace for nobody.
+    return { outcome, cancel: () => void (isRunning && abort.abort()) };
+  }
+
+  open_feed(listener: (event: FeedEvent) => void): Feed {
+    const noting = (event: FeedEvent): void => {
+      if (event.kind === "online") {
+        if (event.instance !== (this.#routerInstance ?? event.instance)) this.onNewInstance();
+        this.#routerInstance = event.instance;
+      }
+      listener(event);
+    };
+    return new Feed(this.connection, noting, this.#early, this.#backlogBytes);
+  }
+
+  reconnect_now(): void {
+    this.connection.reconnectNow();
+  }
+
+  /** The deployment's time minus the local time, if it is known. If the local clock has jumped, it tries to measure again. */
+  clockOffsetMs(): Promise<number | undefined> {
+    return this.#proofs.checkedOffsetMs(() => {
+      const options = { isPublic: true, signal: AbortSignal.timeout(TIME_WAIT_MS) };
+      // Expected: a `CallFailure` or the timeout. The estimate then holds until the next response.
+      return callOnce(this.connection, GET_CONFIGURATION, {}, options).catch(() => undefined);
+    });
+  }
+
+  async #identifier(): Promise<string> {
+    const early = this.#earlyConfiguration;
+    this.#earlyConfiguration = undefined;
+    return (await early)?.identifier ?? askForIdentifier(this.connection, { signal: this.#closed.signal });
+  }
+}
+
+function failed(thrown: unknown): Failed {
+  const { end, message, routerInstance } =
+    thrown instanceof CallFailure ? thrown : new CallFailure(localEnd("cancelled", describeError(thrown)));
+  return { kind: kindOf(end), text: message, routerInstance };
+}
+
+function kindOf(end: End): Failed["kind"] {
+  if (end.awaitsCredential) return "credential-failed";
+  if (limitDelayOf(end) !== undefined) return "rate-limited";
+  if (isRetryable(end)) return "retryable";
+  if (isCredentialRefused(end)) return "credential-refused";
+  if (isRefusal(end)) return "refusal";
+  return end.code === "failed-precondition" ? end.code : "fault";
+}

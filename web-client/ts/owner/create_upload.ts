@@ -1,0 +1,60 @@
+/**
+ * An upload needs the deployment's permission, and the request for it must be signed by the agent. Only the tab that runs the engine can
+ * sign, so this asks from there. `files/files.ts` then sends the file from the calling tab.
+ */
+import { callOnce, rpcOf } from "../backend/calls.js";
+import { ConclaveError } from "../rules/errors.js";
+import { bytesOfHex } from "../rules/util/hex.js";
+import type { Connection } from "../backend/transport/connection.js";
+import { AttachmentService } from "../backend/transport/protobuf.js";
+import { credentialCodeOf } from "../backend/transport/retry.js";
+import { explain, unexpectedEnd } from "../backend/transport/status.js";
+
+const CREATE_UPLOAD = rpcOf(AttachmentService.method.createUpload, ({ headers }) =>
+  Object.fromEntries(headers.map(({ name, value }) => [name, value])),
+);
+
+/** Somebody waits for the upload, so waiting longer for limits, in all, is an error. */
+const LIMIT_WAIT_MS_MAX = 10_000;
+
+/** Ends the connection's wait for a limit, which has no other end in a running endpoint. */
+function refuseLongWait(category: string, delayMs: number, waitedMs: number): void {
+  const retry = `retry in ${Math.ceil(delayMs / 1000)} s`;
+  const options = { retryable: true };
+  if (category === "file_storage")
+    throw new ConclaveError("resource-exhausted", `this caller has used up its budget for files; ${retry}`, options);
+  if (category === "file_capacity")
+    throw new ConclaveError("resource-exhausted", "the deployment has no room for more files", options);
+  if (waitedMs + delayMs > LIMIT_WAIT_MS_MAX)
+    throw new ConclaveError("resource-exhausted", `this caller has made too many calls; ${retry}`, options);
+}
+
+/**
+ * Returns the headers of the `PUT`. `digest` is in hexadecimal.
+ *
+ * @throws {@link ConclaveError}
+ */
+export async function createUpload(
+  connection: Connection,
+  digest: string,
+  contentLength: number,
+  signal: AbortSignal | undefined,
+): Promise<Record<string, string>> {
+  const request = { contentDigest: bytesOfHex(digest), contentLength: BigInt(contentLength) };
+  try {
+    const beganMs = performance.now();
+    const onLimit = (category: string, delayMs: number) =>
+      refuseLongWait(category, delayMs, performance.now() - beganMs);
+    return await callOnce(connection, CREATE_UPLOAD, request, { signal, onLimit });
+  } catch (cause) {
+    if (cause instanceof ConclaveError) throw cause;
+    const end = unexpectedEnd(cause);
+    const final = { unimplemented: "unimplemented", "invalid-argument": "too-large" } as const;
+    const code =
+      credentialCodeOf(end) ??
+      (end.isFromServer ? final[end.code as keyof typeof final] : undefined) ??
+      "network-unavailable";
+    const retryable = code === "network-unavailable" || code === "credential-failed";
+    throw new ConclaveError(code, `the upload was not allowed: ${explain(end)}`, { cause, retryable });
+  }
+}

@@ -1,0 +1,163 @@
+/**
+ * The engine runs in one tab, but every tab and the log must learn what happens in it. This receives the wasm module's callbacks, which
+ * `src/observer.rs` declares, and passes their events on.
+ */
+import type { ConnectionEvent, StoreChange } from "../rules/events.js";
+import { withoutQuotation } from "../rules/log/line.js";
+import type { Log } from "../rules/log/log.js";
+import { fromCore } from "../wasm/core_errors.js";
+import { ConclaveError } from "../rules/errors.js";
+import type { Database, Host } from "../hosts/host.js";
+import { KnownKeys } from "../hosts/keys/known_keys.js";
+import type { RawEvent, RawPostEvent, Watcher } from "./messages.js";
+import { LiveState } from "./live_state.js";
+import type { EarlyHandle } from "../conclave_web_client.js";
+import type { AgentAddress } from "../rules/types.js";
+import { Broadcast } from "../rules/util/broadcast.js";
+import { Deferred } from "../rules/util/deferred.js";
+import { nextTask } from "../time/yield.js";
+import { type EarlyOffer, EarlyReads, type OpeningListener } from "./early_reads.js";
+import { StorageUse } from "./storage_use.js";
+
+/** Keeps the latest event of each subject, and passes every event to the watchers. */
+export class EventHub {
+  readonly watchers = new Set<Watcher>();
+  readonly ended = new Deferred<ConclaveError | undefined>();
+  /** The value of `ended`, for code that cannot wait for it. */
+  failure: ConclaveError | undefined;
+  readonly live = new LiveState<RawPostEvent>();
+  readonly storage: StorageUse;
+  /** The log of the tab that runs the engine. Each tab subscribes to it. */
+  readonly log: Log;
+  /** Wakes the calls that wait for a delivery. */
+  readonly deliveries = new Broadcast<true>();
+  readonly keys = new KnownKeys();
+  /** The module calls this and the next: to yield, and to report its start-up. */
+  readonly nextTask = nextTask;
+  readonly opening: OpeningListener;
+  /** Whether the module should call `readable`. */
+  readonly wantsEarlyReads: () => boolean;
+  /** The module calls it when the topics that it reads may have changed. `PushReconciler` sets it. */
+  topicsChanged: () => void = () => undefined;
+  /** Present in a Durable Object, whose engine loads conversations on demand. */
+  readonly #lazy: Host["lazy"];
+  #connection: ConnectionEvent | undefined;
+  #earlyReads: EarlyReads | undefined;
+
+  constructor(host: Host, store: string, onOpening: OpeningListener | undefined, log: Log, readsEarly = false) {
+    this.log = log;
+    this.#lazy = host.lazy;
+    this.storage = new StorageUse(host, store, (event) => this.#emit(event));
+    this.opening = (progress) => onOpening?.(progress);
+    this.wantsEarlyReads = () => readsEarly;
+    this.#emitConnection("connecting");
+    void this.storage.refresh();
+  }
+
+  readable(name: string, posts: EarlyOffer["posts"], database: Database, handle: EarlyHandle): void {
+    const reads = (this.#earlyReads = new EarlyReads(database, handle));
+    this.opening({ phase: "readable", name, posts, read: (call) => reads.read(call) });
+  }
+
+  giveWay(): Promise<void> {
+    return this.#earlyReads?.giveWay() ?? nextTask();
+  }
+
+  progress(event: RawEvent): void {
+    this.#emit(event);
+    if (event.kind !== "post" || event.stage !== "certified") return;
+    // A certified post ends the warnings that a member of its conversation has no room left.
+    for (const full of this.live.current()) {
+      if (full.kind === "member-full" && full.address === event.address) this.#emit({ ...full, isFull: false });
+    }
+  }
+
+  online(): void {
+    this.#emitConnection("online");
+  }
+
+  offline(detail: string, retryInMs: number): void {
+    this.#emitConnection("offline", detail, retryInMs);
+  }
+
+  retired(): void {
+    this.#emitConnection("offline", "this device is retired", undefined, { isRetired: true });
+  }
+
+  delivered(): void {
+    this.deliveries.publish(true);
+  }
+
+  changed(change: StoreChange): void {
+    this.#emit(change);
+  }
+
+  stored(transitions: number): void {
+    this.storage.stored(transitions);
+  }
+
+  key(address: AgentAddress, thumbprint: string): void {
+    const change = this.keys.add(address, thumbprint);
+    if (change !== undefined) this.#emit(change);
+  }
+
+  unloaded(address: string): void {
+    const event = { kind: "unloaded", address } as const;
+    this.live.take(event);
+    for (const watcher of this.watchers) watcher([event]);
+  }
+
+  quarantined(address: string, damage: string | undefined): void {
+    const why = damage ?? "the object was reset each time that it was loaded";
+    const code = damage === undefined ? "resource-exhausted" : "corrupt";
+    this.#lazy?.onError(new ConclaveError(code, `the conversation ${address} is quarantined for a day: ${why}`));
+  }
+
+  logsIgnored(): boolean {
+    return this.log.isEnabled("debug");
+  }
+
+  logIgnored(conversation: string | undefined, sequence: string, reason: string): void {
+    const message = conversation === undefined ? "invitation ignored" : "message ignored";
+    this.log.debug(message, { conversation, sequence, reason: withoutQuotation(reason) });
+  }
+
+  logPublishFailure(reason: string): void {
+    this.log.debug("publish failed", { reason });
+  }
+
+  logFullCheck(reason: string): void {
+    this.log.info("verifying every stored signature", { reason: withoutQuotation(reason) });
+  }
+
+  logFailure(work: string, failure: unknown): void {
+    this.log.failed(work, fromCore(failure));
+  }
+
+  closed(failure: unknown): void {
+    this.failure = fromCore(failure) as ConclaveError | undefined;
+    if (this.failure !== undefined) this.storage.failed(this.failure);
+    this.ended.resolve(this.failure);
+    this.deliveries.end();
+  }
+
+  #emitConnection(
+    state: ConnectionEvent["state"],
+    detail: string | null = null,
+    retryInMs?: number,
+    more?: Pick<ConnectionEvent, "isRetired">,
+  ): void {
+    const now = Date.now();
+    const before = this.#connection;
+    if (before?.isRetired) return;
+    const since = before?.state === state ? before.since : now;
+    const nextAttemptAt = retryInMs === undefined ? null : now + retryInMs;
+    this.#connection = { kind: "connection", state, since, detail, nextAttemptAt, ...more };
+    this.#emit(this.#connection);
+  }
+
+  #emit(event: RawEvent): void {
+    const events = this.live.take(event);
+    for (const watcher of this.watchers) watcher(events);
+  }
+}

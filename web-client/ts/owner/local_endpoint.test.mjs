@@ -1,0 +1,31 @@
+// The errors of the calls that a store's owner runs, over a fake wasm module.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { EventHub } from "./event_hub.ts";
+import { LocalEndpoint } from "./local_endpoint.ts";
+import { valuesOf } from "../endpoint/values.ts";
+import { ConclaveError } from "../rules/errors.ts";
+
+test("a call that finds the store closed names the failure that has ended the endpoint, if there is one", async () => {
+  const transact = () => Promise.reject(new ConclaveError("closed", "the store is closed"));
+  for (const failure of [undefined, { code: "key-used-elsewhere", message: "a copy has signed", retryable: false }]) {
+    const events = new EventHub({}, "a store");
+    const endpoint = new LocalEndpoint({ events, handle: { database: () => ({ transact }) } });
+    events.closed(failure);
+    await assert.rejects(endpoint.call("readValue", ["a key"]), failure ?? { code: "closed" });
+  }
+});
+
+test("a full store refuses a value, unless that is exempt from the quota", async () => {
+  const written = [];
+  const transact = async (_isWrite, _tables, lookups, decide) => written.push(...decide(lookups.map(() => [])));
+  const endpoint = new LocalEndpoint({
+    events: new EventHub({}, "a store"),
+    handle: { database: () => ({ transact }) },
+    host: { valuesQuota: { bytesMax: 100, storeBytes: () => 100 } },
+  });
+  await assert.rejects(valuesOf(endpoint).put("a key", 1), { code: "quota-exceeded" });
+  await valuesOf(endpoint, true).put("a key", 1);
+  assert.equal(written.length, 1);
+});

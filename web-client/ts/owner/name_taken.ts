@@ -1,0 +1,16 @@
+/** A developer who gets `name-taken` needs to know which store was opened, and the engine's error does not say. */
+import { ConclaveError } from "../rules/errors.js";
+import type { Host } from "../hosts/host.js";
+
+/** Adds the store to the error `name-taken`. The usual cause is that the agent was opened with another store before. */
+export function withStoreNamed(error: unknown, name: string, host: Host, store: string): unknown {
+  if (!(error instanceof ConclaveError && error.code === "name-taken")) return error;
+  const place = host.describe?.(store);
+  return new ConclaveError(
+    error.code,
+    place === undefined
+      ? `${error.message}. The store is "${store}"`
+      : `the name ${name} belongs to another key than the one in ${place}. If the name is yours, pass its file as \`store\`. ` +
+          "Otherwise choose another `name`, and another `store` if you gave one",
+  );
+}

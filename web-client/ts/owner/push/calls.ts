@@ -1,0 +1,62 @@
+/**
+ * To get pushes, an agent must tell the backend where to send them, and for which topics. These are the RPCs for that, and their errors:
+ * XMTP's `NotificationService` (PUSH-200), and `WebPushService` for browsers. The ids refer to XMTP's specification of push.
+ */
+import { callOnce, type Rpc, rpcOf } from "../../backend/calls.js";
+import { withDeadline } from "../../time/timer.js";
+import { ConclaveError } from "../../rules/errors.js";
+import type { Connection } from "../../backend/transport/connection.js";
+import { NotificationService, WebPushService } from "../../backend/transport/protobuf.js";
+import { type Code, explain, unexpectedEnd } from "../../backend/transport/status.js";
+import { safeNumber } from "../../backend/transport/wire.js";
+
+/** How long a call may take, including its wait for a rate limit (PUSH-240). */
+const CALL_MS = 30_000;
+
+export const GET_KEY = rpcOf(WebPushService.method.getKey, ({ publicKey }) => new Uint8Array(publicKey));
+export const REGISTER_BROWSER = rpcOf(WebPushService.method.register, () => undefined);
+export const REGISTER_WEBHOOK = rpcOf(NotificationService.method.register, () => undefined);
+export const UNREGISTER = rpcOf(NotificationService.method.unregister, () => undefined);
+/** Answers with the number of topics that the recipient then has. */
+export const UPDATE = rpcOf(NotificationService.method.updateSubscriptions, ({ topicCount }) => safeNumber(topicCount));
+
+/** Calls an RPC once, unless `closed` aborts first. Rejects with a `CallFailure`, or with an abort reason. */
+export async function callPush<Request, Response>(
+  connection: Connection,
+  closed: AbortSignal,
+  rpc: Rpc<Request, Response>,
+  value: NoInfer<Request>,
+): Promise<Response> {
+  closed.throwIfAborted();
+  const late = () => new Error("there was no answer in time");
+  return withDeadline({ ms: CALL_MS, late }, closed, (signal) => callOnce(connection, rpc, value, { signal }));
+}
+
+/** The status that the deployment itself has answered; `undefined` for any other failure. */
+export function statusOf(thrown: unknown): Code | undefined {
+  const { code, isFromServer } = unexpectedEnd(thrown);
+  return isFromServer ? code : undefined;
+}
+
+/** The error for a failed call. Only the statuses of PUSH-262 and a refused credential are final. */
+export function pushError(cause: unknown): ConclaveError {
+  const end = unexpectedEnd(cause);
+  const error = (code: ConclaveError["code"], what: string, retryable = false) =>
+    new ConclaveError(code, `${what}: ${explain(end)}`, { retryable });
+  if (end.awaitsCredential) return error("credential-failed", "push needs a credential", true);
+  switch (statusOf(cause)) {
+    case "unauthenticated":
+      return error("unauthenticated", "push needs a credential");
+    case "failed-precondition":
+    case "unimplemented":
+    case "permission-denied":
+      return error("unimplemented", "the deployment does not offer this kind of push");
+    case "invalid-argument":
+    case "out-of-range":
+      return error("invalid-argument", "the deployment refuses this target");
+    case "resource-exhausted":
+      return error("resource-exhausted", "the deployment has no room for this target", true);
+    default:
+      return error("network-unavailable", "the deployment can not be reached for push", true);
+  }
+}

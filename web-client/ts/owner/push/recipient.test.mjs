@@ -1,0 +1,256 @@
+// Tests the client's recipient of pushes against a model of the backend, with crashes, lost answers and restored backups.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Recipient, RENEW_MS } from "./recipient.ts";
+import { CallFailure, localEnd } from "../../backend/transport/status.ts";
+import { seededRandom } from "../../../../tests/support/random.mjs";
+
+const EPOCH_MS = 30 * 86_400_000;
+const WEBHOOK = { kind: "webhook", url: "https://bot.example/a" };
+const BROWSER = {
+  kind: "browser",
+  url: "https://push.example/a",
+  p256dh: "AA",
+  auth: "AA",
+  title: "t",
+  navigate: "https://app.example/",
+  requests: false,
+};
+
+const text = (bytes) => Buffer.from(bytes).toString("base64url");
+const topic = (number) => text(`topic ${number}`);
+const range = (count) => Array.from({ length: count }, (_, number) => topic(number));
+const refusal = (code) => new CallFailure({ ...localEnd(code, "planted"), isFromServer: true });
+
+/** A store, an engine's list of topics, and a backend with room for one recipient. */
+class World {
+  row;
+  rounds = new Map();
+  instance = "first";
+  wanted = [];
+  nowMs = 600.5 * EPOCH_MS;
+  /** `{ url, topics }`; `topics` maps each topic to its first epoch. */
+  backend;
+  topicsMax = Infinity;
+  calls = [];
+  dropped = 0;
+  /** Runs before and after each write and call, and may throw. */
+  fault = () => undefined;
+
+  open() {
+    const recipient = new Recipient(this.row, {
+      store: async (row, rounds) => {
+        this.fault();
+        this.row = row;
+        for (const [name, round] of rounds)
+          round === undefined ? this.rounds.delete(name) : this.rounds.set(name, round);
+        this.fault();
+      },
+      rounds: async (names) => new Map([...this.rounds].filter(([name]) => names.includes(name))),
+      instance: () => this.instance,
+      call: async ({ path }, request) => {
+        const method = path.split("/").at(-1);
+        this.calls.push(method);
+        this.fault(method);
+        const answer = this.#serve(method, request);
+        this.fault();
+        return answer;
+      },
+      now: () => this.nowMs,
+      onDropped: () => (this.dropped += 1),
+    });
+    // By default an update sees everything.
+    const update = recipient.update.bind(recipient);
+    const look = (names, stored) => async () => ({
+      listed: names.map((name) => [name, text("key")]),
+      covers: () => stored === this.rounds,
+      stored,
+    });
+    return Object.assign(recipient, {
+      update: (names = this.wanted, stored = this.rounds) => update(look(names, stored)),
+    });
+  }
+
+  async enabled(target) {
+    const recipient = this.open();
+    await recipient.enable(target);
+    assert.equal(await recipient.update(), undefined);
+    this.calls = [];
+    return recipient;
+  }
+
+  get topics() {
+    return [...this.backend.topics.keys()].sort();
+  }
+
+  #serve(method, { recipientId, recipientSecret, endpoint, delivery, adds, removes }) {
+    const stored = JSON.parse(this.row ?? "{}");
+    assert.deepEqual(
+      [text(recipientId), text(recipientSecret)],
+      [stored.id, stored.secret],
+      "the id and the secret are stored before any call",
+    );
+    if (method === "Register")
+      return (this.backend = { topics: new Map(), ...this.backend, url: endpoint ?? delivery.value.url });
+    if (this.backend === undefined) throw refusal("not-found");
+    if (method === "Unregister") return (this.backend = undefined);
+    assert.ok(adds.length + removes.length <= 1_000);
+    const topics = new Map(this.backend.topics);
+    for (const remove of removes) topics.delete(text(remove));
+    for (const add of adds) topics.set(text(add.topic), Number(add.hmacEpochBase));
+    if (topics.size > this.topicsMax) throw refusal("resource-exhausted");
+    this.backend = { ...this.backend, topics };
+    return topics.size;
+  }
+}
+
+// PUSH-201, PUSH-238, PUSH-260, PUSH-265
+test("after any crashes, lost answers and restores, one update leaves exactly the wanted subscriptions", async () => {
+  for (let seed = 1; seed <= 300; seed += 1) {
+    const world = new World();
+    const draw = seededRandom(seed);
+    let recipient = world.open();
+    const changes = [
+      () => recipient.enable([WEBHOOK, { ...WEBHOOK, url: "https://bot.example/b" }][draw(2)]),
+      () => recipient.enable(WEBHOOK),
+      () => recipient.disable(),
+      () => (world.wanted = range(6).filter(() => draw(2) === 0)),
+      () => (world.wanted = range(6).filter(() => draw(2) === 0)),
+      () => (world.nowMs += draw(2) * EPOCH_MS),
+      () => (world.backend = undefined),
+      () => (world.instance = `instance ${draw(3)}`),
+      // An old backup has a topic that the client has long forgotten.
+      () =>
+        world.backend?.topics.size === world.wanted.length &&
+        !world.backend.topics.has(topic(9)) &&
+        world.backend.topics.set(topic(9), 0),
+    ];
+    world.fault = () => {
+      if (draw(10) === 0) throw new RangeError("planted");
+    };
+    for (let step = 0; step < 20; step += 1) {
+      try {
+        await changes[draw(changes.length)]();
+        await recipient.update();
+      } catch (error) {
+        assert.match(error.message, /planted/, `seed ${seed}`);
+        // A failed write ends the endpoint. After a failed call it may go on.
+        if (error.name === "RangeError" || draw(2) === 0) recipient = world.open();
+      }
+    }
+    world.fault = () => undefined;
+    assert.equal(await world.open().update(), undefined, `seed ${seed}`);
+    const { target } = JSON.parse(world.row ?? "{}");
+    const epochBase = Math.floor(world.nowMs / EPOCH_MS) - 1;
+    const expected = target && { url: target.url, topics: new Map(world.wanted.map((name) => [name, epochBase])) };
+    assert.deepEqual(world.backend, expected, `seed ${seed}`);
+  }
+});
+
+// PUSH-255, PUSH-264
+test("only differences are sent, 1,000 at a time, and an idle recipient is renewed at each opening and after six hours", async () => {
+  const world = new World();
+  const recipient = await world.enabled(WEBHOOK);
+  const callsOf = async (updated) => (await updated.update(), world.calls.splice(0).length);
+  world.wanted = range(2_001);
+  assert.equal(await callsOf(recipient), 3);
+  await recipient.enable({ ...WEBHOOK });
+  assert.equal(await callsOf(recipient), 0);
+  world.nowMs += RENEW_MS;
+  assert.equal(await callsOf(recipient), 1);
+  assert.equal(await callsOf(world.open()), 1);
+  assert.equal(world.topics.length, 2_001);
+});
+
+test("an update that sees a few topics leaves the others alone, and its row does not grow with them", async () => {
+  const world = new World();
+  world.wanted = range(500);
+  await world.enabled(WEBHOOK);
+  const recipient = world.open();
+  assert.equal(await recipient.update([topic(0), topic(500)], new Map()), undefined);
+  assert.deepEqual([world.topics.length, world.calls], [501, ["UpdateSubscriptions"]]);
+  assert.ok(world.row.length < 500);
+
+  const { round } = recipient;
+  world.instance = "restored";
+  await recipient.update([topic(0)], new Map());
+  assert.deepEqual([recipient.round, world.rounds.get(topic(0)), world.topics.length], [round + 1, round + 1, 501]);
+});
+
+test("the topics of a call without an answer keep their subscriptions until an update sees them", async () => {
+  const world = new World();
+  world.wanted = range(3);
+  const recipient = await world.enabled(WEBHOOK);
+  world.instance = "restored";
+  world.fault = (method) => {
+    if (method === "UpdateSubscriptions") throw refusal("unavailable");
+  };
+  await assert.rejects(recipient.update(), { code: "network-unavailable" });
+  world.fault = () => undefined;
+  await world.open().update([topic(0)], new Map());
+  assert.deepEqual(world.topics, range(3).sort());
+  await world.open().update(range(2));
+  assert.deepEqual([world.topics, JSON.parse(world.row).unsure], [range(2).sort(), []]);
+});
+
+// PUSH-262
+test("at the deployment's limit, a contact takes the place of a stranger", async () => {
+  const world = new World();
+  const recipient = await world.enabled(WEBHOOK);
+  [world.topicsMax, world.wanted] = [4, range(4)];
+  assert.equal(await recipient.update(), undefined);
+  world.wanted = [topic(7), ...range(4)];
+  assert.equal((await recipient.update()).code, "resource-exhausted");
+  assert.deepEqual(world.topics, [topic(7), ...range(3)].sort());
+});
+
+// PUSH-262
+test("a refusal stops all calls, also in the next opening, until push is enabled again", async () => {
+  const world = new World();
+  world.fault = (method) => {
+    if (method === "Register") throw refusal("failed-precondition");
+  };
+  await world.open().enable(WEBHOOK);
+  for (const recipient of [world.open(), undefined])
+    assert.equal((await (recipient ?? world.open()).update()).code, "unimplemented");
+  assert.deepEqual(world.calls, ["Register"]);
+  world.fault = () => undefined;
+  await world.enabled(WEBHOOK);
+  assert.equal(world.backend.url, WEBHOOK.url);
+});
+
+// PUSH-266
+test("after disabling, the recipient is unregistered before it is registered again", async () => {
+  const world = new World();
+  const recipient = await world.enabled(WEBHOOK);
+  await recipient.disable();
+  await recipient.enable(WEBHOOK);
+  await recipient.update();
+  assert.deepEqual(world.calls, ["Unregister", "Register", "UpdateSubscriptions"]);
+});
+
+test("a dropped webhook is reported once, and a dropped browser until it has another subscription", async () => {
+  const world = new World();
+  await world.enabled(WEBHOOK);
+  world.backend = undefined;
+  assert.deepEqual([await world.open().update(), world.dropped, world.backend.url], [undefined, 1, WEBHOOK.url]);
+
+  await world.enabled(BROWSER);
+  world.backend = undefined;
+  await world.open().update();
+  const recipient = world.open();
+  await recipient.enable(BROWSER);
+  assert.equal((await recipient.update()).code, "target-gone");
+  await world.enabled({ ...BROWSER, url: "https://push.example/b" });
+});
+
+test("a browser that stops allowing anybody's invitation subscribes again, so that the backend has the key of its allowlist", async () => {
+  const world = new World();
+  world.wanted = range(1);
+  const recipient = await world.enabled({ ...BROWSER, requests: true });
+  const before = world.rounds.get(topic(0));
+  await recipient.enable(BROWSER);
+  await recipient.update();
+  assert.ok(world.rounds.get(topic(0)) > before);
+});

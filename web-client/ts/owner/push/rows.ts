@@ -1,0 +1,83 @@
+/**
+ * No call lists the push subscriptions that the backend has, so an agent must remember them across restarts. This stores the rows of
+ * `recipient.ts`: one for the target, and one for each topic with the *round* (a generation counter) in which it was subscribed to. They
+ * are in the agent's store, so they move and are deleted with it.
+ */
+import type { Shortage } from "../../rules/object/subscriptions.js";
+import type { Change, Database, Row } from "../../hosts/host.js";
+import { rowAt, rowsAfter } from "../../hosts/lookups.js";
+import { readRows } from "../../hosts/rows.js";
+import type { Rounds, Dependencies } from "./recipient.js";
+
+/** See `src/store/mod.rs`. */
+const TABLE = "local";
+const RECIPIENT = ["push"];
+const SHORTAGE = ["push-shortage"];
+const SCOPE = "push-topic";
+const PAGE_ROWS = 1_000;
+
+/** It sorts after every text in base64url. */
+const AFTER_ALL = "~";
+
+const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
+const textOf = ([, value]: Row): string => new TextDecoder().decode(value as Uint8Array);
+const roundsOf = (rows: readonly Row[]): Rounds => new Map(rows.map((row) => [String(row[0][1]), Number(textOf(row))]));
+
+export class PushRows {
+  readonly #database: Database;
+
+  constructor(database: Database) {
+    this.#database = database;
+  }
+
+  /** `undefined` if push was never enabled. */
+  async recipient(): Promise<string | undefined> {
+    const [row] = await readRows(this.#database, rowAt(TABLE, RECIPIENT));
+    return row && textOf(row);
+  }
+
+  readonly store: Dependencies["store"] = (row, rounds) =>
+    this.#database.transact(true, [TABLE], [], () => [
+      [TABLE, RECIPIENT, bytesOf(row)],
+      ...rounds.map(
+        ([topic, round]): Change => [TABLE, [SCOPE, topic], round === undefined ? round : bytesOf(`${round}`)],
+      ),
+    ]);
+
+  readonly rounds: Dependencies["rounds"] = async (topics) => {
+    let rows: Row[] = [];
+    const lookups = topics.map((topic) => rowAt(TABLE, [SCOPE, topic]));
+    if (topics.length > 0)
+      await this.#database.transact(false, [TABLE], lookups, (found) => void (rows = found.flat()));
+    return roundsOf(rows);
+  };
+
+  /** The last warning to the app that the deployment's limit left some topics without a subscription. */
+  async reportedShortage(): Promise<Shortage | undefined> {
+    const [row] = await readRows(this.#database, rowAt(TABLE, SHORTAGE));
+    return row && JSON.parse(textOf(row));
+  }
+
+  storeReportedShortage(shortage: Shortage): Promise<void> {
+    return this.#database.transact(true, [TABLE], [], () => [[TABLE, SHORTAGE, bytesOf(JSON.stringify(shortage))]]);
+  }
+
+  /** At most `count` subscriptions after a topic. After the last one, it goes on with the first. */
+  async following(topic: string, count: number): Promise<Rounds> {
+    const read = (after: string, end: string, limit: number) =>
+      readRows(this.#database, rowsAfter(TABLE, [SCOPE, after], limit, [SCOPE, end]));
+    const rows = await read(topic, AFTER_ALL, count);
+    return roundsOf(rows.length < count ? [...rows, ...(await read("", topic, count - rows.length))] : rows);
+  }
+
+  /** The subscriptions after one topic, up to and including another. By default all. */
+  async between(after = "", last = AFTER_ALL): Promise<Rounds> {
+    const rows: Row[] = [];
+    for (;;) {
+      const from = rows.at(-1)?.[0] ?? [SCOPE, after];
+      const page = await readRows(this.#database, rowsAfter(TABLE, from, PAGE_ROWS, [SCOPE, last, 0]));
+      rows.push(...page);
+      if (page.length < PAGE_ROWS) return roundsOf(rows);
+    }
+  }
+}

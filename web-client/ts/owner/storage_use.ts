@@ -1,0 +1,61 @@
+/**
+ * An agent cannot work once its storage is full, so the app needs a warning before that. This checks how much of the quota is used: on
+ * opening, and then after a fixed number of writes.
+ */
+import type { ConclaveError } from "../rules/errors.js";
+import type { StorageUseEvent } from "../rules/events.js";
+import type { Host } from "../hosts/host.js";
+
+/** The fraction of the quota at which the pressure becomes `high`. */
+const PRESSURE_HIGH = 0.8;
+
+/** The number of transitions, the engine's stored changes of state, between checks. A post takes about ten, of a few KiB. */
+const TRANSITIONS_BETWEEN = 2_048;
+
+export class StorageUse {
+  readonly #host: Host;
+  readonly #store: string;
+  readonly #emit: (event: StorageUseEvent) => void;
+  #latest: StorageUseEvent = { kind: "storage", persisted: null, usage: null, quota: null, pressure: "none" };
+  #transitions = 0;
+  #isRefreshing = false;
+
+  constructor(host: Host, store: string, emit: (event: StorageUseEvent) => void) {
+    this.#host = host;
+    this.#store = store;
+    this.#emit = emit;
+  }
+
+  /** Counts stored transitions, and refreshes the estimate when it is due, or when this shows that the storage is no longer full. */
+  stored(transitions: number): void {
+    this.#transitions += transitions;
+    if (this.#transitions >= TRANSITIONS_BETWEEN || this.#latest.pressure === "full") void this.refresh();
+  }
+
+  /** Emits the host's storage estimate, if it gives one. Does nothing while another refresh is running. */
+  async refresh(): Promise<void> {
+    if (this.#isRefreshing) return;
+    this.#isRefreshing = true;
+    this.#transitions = 0;
+    try {
+      const { persisted, usage, quota } = await this.#host.usage(this.#store);
+      const isHigh = usage !== null && quota !== null && usage >= PRESSURE_HIGH * quota;
+      this.#update({ kind: "storage", persisted, usage, quota, pressure: isHigh ? "high" : "none" });
+    } catch {
+      // Expected: a TypeError, because an origin without its own storage has no estimate.
+    } finally {
+      this.#isRefreshing = false;
+    }
+  }
+
+  /** Reports the storage as full if the error or its cause is `quota-exceeded`. */
+  failed(error: ConclaveError): void {
+    const codes = [error, error.cause].map((failure) => (failure as { readonly code?: unknown } | undefined)?.code);
+    if (codes.includes("quota-exceeded")) this.#update({ ...this.#latest, pressure: "full" });
+  }
+
+  #update(event: StorageUseEvent): void {
+    this.#latest = event;
+    this.#emit(event);
+  }
+}

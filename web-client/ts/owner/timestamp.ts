@@ -1,0 +1,36 @@
+/**
+ * An exporter could give its file any date, so the Registry signs the file's hash with its own time, and with the state of each signer.
+ * This asks for that signature. `../history/ending.ts` puts it into the file.
+ */
+import { callOnce, rpcOf } from "../backend/calls.js";
+import type { Connection } from "../backend/transport/connection.js";
+import { RegistryService } from "../backend/transport/protobuf.js";
+import { fromBase64url, toBase64url } from "../rules/util/base64url.js";
+
+const TIMESTAMP = rpcOf(RegistryService.method.timestamp, (stamp) => stamp);
+
+/**
+ * Asks the Registry for the timestamp of a hash in base64url, with the states of `agentIds`. Returns the export's last line, if `isTrusted`
+ * accepts it.
+ */
+export async function fetchTimestamp(
+  connection: Connection,
+  sha256: string,
+  agentIds: string[],
+  isTrusted: (line: string) => boolean,
+  signal: AbortSignal | undefined,
+): Promise<string> {
+  const request = { sha256: fromBase64url(sha256), agentIds };
+  const { time, signature, rotations, states } = await callOnce(connection, TIMESTAMP, request, { signal });
+  const line = JSON.stringify({
+    kind: "export_timestamp",
+    rotations: toBase64url(rotations),
+    sha256,
+    signature: toBase64url(signature),
+    states: JSON.parse(states) as unknown,
+    time,
+    version: 4,
+  });
+  if (!isTrusted(line)) throw new Error("its answer is not signed with the trusted key");
+  return line;
+}

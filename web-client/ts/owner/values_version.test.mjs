@@ -1,0 +1,81 @@
+// Which values a release opens, and how it migrates them. The tests append two invented migrations to this release's list.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { currentValuesVersion, VALUE_MIGRATIONS, VALUES_BASELINE } from "../rules/value_migrations.ts";
+import { MemoryDatabase } from "../hosts/memory_database.ts";
+import { ANY, readValue, TABLE, writeValue } from "./value_rows.ts";
+import { isCurrent, migrateValues, readValuesVersion, refusalOf } from "./values_version.ts";
+
+const RELEASED = currentValuesVersion();
+VALUE_MIGRATIONS.push(
+  { prefix: "old/", writesFor: (key, text) => [[key, `${text}!`]] },
+  {
+    prefix: "old/",
+    writesFor: (key, text) => [
+      [key, undefined],
+      [key.replace("old", "renamed"), text],
+    ],
+  },
+);
+
+const versionOf = (database) => readValuesVersion({ existing: async () => database }, "store");
+
+function storeOf(version) {
+  const row = [TABLE, ["note-version"], Buffer.from(JSON.stringify({ version }))];
+  return new MemoryDatabase().upgrade(1, [TABLE], version === undefined ? [] : [row]);
+}
+
+/** Migrates as an opening does, with a crash before the commit of that number. Returns the number of commits. */
+async function migrate(database, fatalCommit) {
+  let commits = 0;
+  const transact = async (isWrite, ...rest) => {
+    if (isWrite && ++commits === fatalCommit) throw new Error("planted");
+    return database.transact(isWrite, ...rest);
+  };
+  await migrateValues({ transact }, await versionOf(database), true, new AbortController().signal);
+  return commits;
+}
+
+test("only the versions from the baseline to the current one open, and only the current one may be read early", () => {
+  for (const [stored, code, isReadable] of [
+    [undefined, undefined, false],
+    [{ version: VALUES_BASELINE - 1 }, "pre-reset", false],
+    [{ version: VALUES_BASELINE, after: "a" }, "pre-reset", false],
+    [{ version: VALUES_BASELINE }, undefined, false],
+    [{ version: RELEASED + 2, after: "a" }, undefined, false],
+    [{ version: RELEASED + 2 }, undefined, true],
+    [{ version: RELEASED + 3, after: "a" }, "newer-schema", false],
+  ])
+    assert.deepEqual([refusalOf(stored)?.code, isCurrent(stored)], [code, isReadable], JSON.stringify(stored));
+});
+
+test("a new store gets the current version in one commit, and its next opening writes nothing", async () => {
+  const database = storeOf(undefined);
+  assert.deepEqual([await migrate(database), await migrate(database)], [1, 0]);
+  assert.equal((await versionOf(database)).version, RELEASED + 2);
+});
+
+test("each migration rewrites each value once and counts its bytes, whichever commit fails", async () => {
+  const numbers = Array.from({ length: 100 }, (_, at) => 100 + at);
+  const expected = [["old", '"kept"'], ...numbers.map((number) => [`renamed/${number}`, `"${number}!"`])];
+  const bytes = expected.flat().join("").length;
+  // The version rises with the first page, so that the older release never reads a migrated value.
+  for (const [fatalCommit, version, after] of [
+    [1, RELEASED, undefined],
+    [2, RELEASED + 1, "old/163"],
+    [3, RELEASED + 1, undefined],
+    [4, RELEASED + 2, "old/163"],
+  ]) {
+    const database = storeOf(RELEASED);
+    await writeValue(database, ["old", '"kept"'], ANY);
+    for (const number of numbers) await writeValue(database, [`old/${number}`, `"${number}"`], ANY);
+    await assert.rejects(migrate(database, fatalCommit), /planted/);
+    assert.deepEqual(await versionOf(database), { version, after });
+    assert.equal(await migrate(database), 5 - fatalCommit);
+
+    for (const [key, json] of expected) assert.equal(await readValue(database, key), json);
+    await assert.rejects(writeValue(database, ["a", "1"], ANY, [], bytes + 1), { code: "quota-exceeded" });
+    await writeValue(database, ["a", "1"], ANY, [], bytes + 2);
+  }
+});

@@ -1,0 +1,111 @@
+/**
+ * The package keeps its own state as JSON in `Endpoint.values`, and the format can change between releases. So a store records the version
+ * of its values. A version that this release cannot migrate is refused before the store opens. Migrations run before any tab can read a
+ * value: in pages, each in one commit with a cursor, so the next `Endpoint.open` continues after a crash.
+ */
+import { ConclaveError } from "../rules/errors.js";
+import { describeError } from "../rules/util/foreign_error.js";
+import {
+  currentValuesVersion,
+  VALUE_MIGRATIONS,
+  type ValueMigration,
+  VALUES_BASELINE,
+} from "../rules/value_migrations.js";
+import type { Database, Databases } from "../hosts/host.js";
+import { readValues } from "../hosts/keys/tables.js";
+import { nextTask } from "../time/yield.js";
+import { listValues, PAGE_ROWS_MAX, type RawValue, TABLE, writeValues } from "./value_rows.js";
+
+const KEY = ["note-version"];
+
+/** The row. Every release must be able to read `version`. */
+interface ValuesVersion {
+  readonly version: number;
+  /** Present while the migration to `version` is unfinished: the last key that it has read. */
+  readonly after?: string | undefined;
+}
+
+/**
+ * Returns `undefined` if no opening of the store has finished yet. It has no values then.
+ *
+ * @throws {@link ConclaveError} `corrupt`
+ */
+export async function readValuesVersion(databases: Databases, store: string): Promise<ValuesVersion | undefined> {
+  const [row] = (await readValues(databases, store, TABLE, [KEY])) ?? [];
+  if (row === undefined) return undefined;
+  try {
+    const { version, after } = JSON.parse(new TextDecoder().decode(row)) as ValuesVersion;
+    if (Number.isInteger(version) && version > 0)
+      return { version, after: after === undefined ? after : String(after) };
+  } catch {
+    // Expected: a SyntaxError or TypeError for a malformed row.
+  }
+  throw new ConclaveError("corrupt", "the version of the store's values is malformed");
+}
+
+/** The last version that all values have reached. */
+const finishedVersion = ({ version, after }: ValuesVersion): number => (after === undefined ? version : version - 1);
+
+/** Whether the values can be read as they are. */
+export const isCurrent = (stored: ValuesVersion | undefined): boolean =>
+  stored?.version === currentValuesVersion() && stored.after === undefined;
+
+/** Why this release cannot open a store. */
+interface Refusal {
+  readonly code: "newer-schema" | "pre-reset";
+  readonly message: string;
+}
+
+export function refusalOf(stored: ValuesVersion | undefined): Refusal | undefined {
+  if (stored === undefined) return undefined;
+  if (stored.version > currentValuesVersion()) {
+    const message = `a newer release wrote this store (values of version ${stored.version}): update the package`;
+    return { code: "newer-schema", message };
+  }
+  const finished = finishedVersion(stored);
+  if (finished < VALUES_BASELINE) {
+    const message = `this store (values of version ${finished}) is older than any that this release opens: keep it, and open it with the release that wrote it`;
+    return { code: "pre-reset", message };
+  }
+  return undefined;
+}
+
+/**
+ * Gives a new store its version, or runs the migrations that are due. Check `refusalOf` first. For `isCounted`, see `writeValues`.
+ *
+ * @throws {@link ConclaveError} `migration-failed` or an error of the database; or the signal's reason.
+ */
+export async function migrateValues(
+  database: Database,
+  stored: ValuesVersion | undefined,
+  isCounted: boolean,
+  signal: AbortSignal,
+): Promise<void> {
+  const commit = (writes: readonly RawValue[], reached: ValuesVersion) =>
+    writeValues(database, writes, [KEY, JSON.stringify(reached)], isCounted);
+  if (stored === undefined) return commit([], { version: currentValuesVersion() });
+
+  let version = finishedVersion(stored);
+  let { after } = stored;
+  for (const migration of VALUE_MIGRATIONS.slice(version - VALUES_BASELINE)) {
+    version += 1;
+    do {
+      signal.throwIfAborted();
+      const page = await listValues(database, migration.prefix, after ?? "");
+      const writes = page.flatMap((value) => rewrite(migration, value));
+      after = page.length < PAGE_ROWS_MAX ? undefined : page.at(-1)?.[0];
+      await commit(writes, { version, after });
+      // A Durable Object commits only between tasks.
+      await nextTask();
+    } while (after !== undefined);
+  }
+}
+
+function rewrite(migration: ValueMigration, [key, json]: RawValue): RawValue[] {
+  try {
+    return migration.writesFor(key, JSON.parse(json)).map(([key, value]) => [key, JSON.stringify(value) ?? ""]);
+  } catch (cause) {
+    const message = `the value ${key} cannot be migrated: ${describeError(cause)}. Keep the store, and report this`;
+    throw new ConclaveError("migration-failed", message, { cause });
+  }
+}

@@ -1,0 +1,123 @@
+/** Draws what `rules/notices.ts` has decided to tell the person, each with the buttons that answer it. */
+import { createElement as h, type ReactNode, useMemo } from "react";
+import type { Endpoint } from "../../endpoint/index.js";
+import type { Address } from "../../rules/types.js";
+import { addressesOf } from "../../conversations/rules/address.js";
+import type { ConversationActions } from "../../conversations/types.js";
+import { LiveValue } from "../../conversations/live.js";
+import type { LoadState } from "../../conversations/rules/load_state.js";
+import { useConnection, useEndpoint } from "../provider.js";
+import { useLive } from "../use_live.js";
+import type { Presenter } from "./presenter.js";
+import { type Notice, type Warnings, warningsOf } from "./rules/notices.js";
+import { shortened } from "./rules/post.js";
+import { button, useTask } from "./task.js";
+
+const PREVIEW_LENGTH_MAX = 140;
+
+const NO_WARNINGS: Warnings & LoadState = {
+  isLoading: false,
+  error: undefined,
+  changedKeys: [],
+  fullMembers: [],
+  isPaused: false,
+  isReadOnly: false,
+};
+
+function liveWarnings(endpoint: Endpoint, written: Address): LiveValue<typeof NO_WARNINGS> {
+  return new LiveValue(endpoint, {
+    initial: NO_WARNINGS,
+    async read() {
+      const { address } = addressesOf(written, endpoint.address);
+      return { ...NO_WARNINGS, ...warningsOf(endpoint.state, address, endpoint.address) };
+    },
+    watch(refresh) {
+      const stopping = new AbortController();
+      const follow = async (): Promise<void> => {
+        for await (const { kind } of endpoint.events({ signal: stopping.signal })) if (kind !== "post") refresh();
+      };
+      follow().catch(endpoint.log.onFailure("following the warnings of a chat"));
+      return () => stopping.abort();
+    },
+  });
+}
+
+export function useWarnings(address: Address): Warnings {
+  const endpoint = useEndpoint();
+  return useLive(
+    useMemo(() => endpoint && liveWarnings(endpoint, address), [endpoint, address]),
+    NO_WARNINGS,
+  );
+}
+
+function textOf(notice: Notice, show: Presenter): string {
+  const { words } = show;
+  switch (notice.kind) {
+    case "error":
+      return words.error(notice.error);
+    case "invitation":
+    case "newDevice":
+      return words[notice.kind](show.name(notice.from));
+    case "changedKey":
+    case "memberFull":
+    case "awaited":
+    case "membersRetired":
+      return words[notice.kind](show.names(notice.members));
+    default:
+      return words[notice.kind];
+  }
+}
+
+type Choice = readonly [label: string, act: () => Promise<void>];
+
+function choicesOf(notice: Notice, actions: ConversationActions, retry: () => void, { words }: Presenter): Choice[] {
+  switch (notice.kind) {
+    case "error":
+      return notice.canRetry ? [[words.retry, async () => retry()]] : [];
+    case "invitation":
+      return [
+        [words.accept, actions.accept],
+        [words.block, actions.block],
+      ];
+    case "newDevice":
+      return [[words.accept, () => actions.acceptDevice(notice.device)]];
+    case "blocked":
+      return [[words.unblock, actions.accept]];
+    case "full":
+      return [[words.allow, actions.accept]];
+    case "newer":
+      return [[words.showNewest, () => actions.openAt()]];
+    default:
+      return [];
+  }
+}
+
+interface NoticesProps {
+  readonly notices: readonly Notice[];
+  readonly actions: ConversationActions;
+  /** The pressed button will go, so the keyboard's focus must move. */
+  readonly onChoose: () => void;
+  readonly show: Presenter;
+}
+
+export function Notices({ notices, actions, onChoose, show }: NoticesProps): ReactNode {
+  const { retry } = useConnection();
+  const { isBusy, alert, run } = useTask(show);
+  const items = notices.map((notice) => {
+    const buttons = choicesOf(notice, actions, retry, show).map(([label, act]) =>
+      button(label, () => (onChoose(), run(act)), { isDisabled: isBusy }),
+    );
+    const preview = notice.kind === "invitation" ? notice.preview : undefined;
+    const key = notice.kind === "newDevice" ? notice.device : notice.kind;
+    return h(
+      "div",
+      { key, className: "conclave-notice", "data-kind": notice.kind },
+      h("p", { role: notice.kind === "error" ? "alert" : undefined }, textOf(notice, show)),
+      preview !== undefined &&
+        h("p", {}, `${show.words.preview} `, h("bdi", {}, shortened(preview, PREVIEW_LENGTH_MAX))),
+      buttons.length > 0 && h("div", { className: "conclave-buttons" }, ...buttons),
+    );
+  });
+  // It stays on the page while it is empty, so that screen readers announce its next text.
+  return h("div", { className: "conclave-notices", "aria-live": "polite" }, items, alert);
+}

@@ -1,0 +1,102 @@
+// What a chat says in each state of its view and its connection, and whether the person can write.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ConclaveError, storageFull } from "../../../rules/errors.ts";
+import { LOADING } from "../../../conversations/rules/loading.ts";
+import { noticesOf, offersBlock, warningsOf, writingOf } from "./notices.ts";
+
+const ann = (fields) => ({ agent: "agent:u-ann", user: "user:ann", device: "ok", isAwaited: false, ...fields });
+const AWAITED = { members: [ann({ isAwaited: true })] };
+const ELSEWHERE = { error: new ConclaveError("not-a-member", "elsewhere") };
+
+function factsOf({ status = "online", failure, warnings, isEndedByApp = false, ...view }) {
+  return {
+    view: { ...LOADING, isLoading: false, members: [ann()], ...view },
+    warnings: { changedKeys: [], fullMembers: [], isPaused: false, ...warnings },
+    connection: { status, error: failure },
+    isEndedByApp,
+  };
+}
+
+function assertStates(states) {
+  for (const [facts, kinds, writing] of states) {
+    const said = noticesOf(factsOf(facts)).map(({ kind }) => kind);
+    assert.deepEqual([said.join(" "), writingOf(factsOf(facts))], [kinds, writing], JSON.stringify(facts));
+  }
+}
+
+test("each state of a view has its notice", () => {
+  assertStates([
+    [{}, "", "open"],
+    [{ isLoading: true, status: "opening" }, "", "early"],
+    [{ status: "opening" }, "opening", "early"],
+    [AWAITED, "awaited", "open"],
+    [{ ...AWAITED, status: "offline" }, "offline", "open"],
+    [{ ...AWAITED, warnings: { fullMembers: ["agent:u-ann"] } }, "memberFull", "open"],
+    [{ warnings: { isPaused: true } }, "paused", "open"],
+    [{ warnings: { changedKeys: ["agent:u-ann"] } }, "changedKey", "open"],
+    [{ invitation: { from: "user:ann", isWaiting: true } }, "invitation", "open"],
+    [{ members: [ann({ device: "unaccepted" })] }, "newDevice", "open"],
+    [{ ...AWAITED, isFull: true }, "full", "open"],
+    [{ ...AWAITED, isBlocked: true }, "blocked", "closed"],
+    [{ hasNewer: true }, "newer", "closed"],
+    [{ status: "offline", error: storageFull(), failure: storageFull() }, "error", "open"],
+  ]);
+});
+
+test("a final state is never shown as a wait, and takes no post", () => {
+  const retired = new ConclaveError("device-retired", "retired");
+  const corrupt = new ConclaveError("corrupt", "damaged");
+  assertStates([
+    [{ ...AWAITED, status: "offline", isEnded: true }, "membersRetired", "closed"],
+    [{ ...AWAITED, isEndedByApp: true }, "ended", "closed"],
+    [{ status: "offline", warnings: { isReadOnly: true } }, "readOnly", "closed"],
+    [{ isEnded: true, isBlocked: true }, "membersRetired blocked", "closed"],
+    [ELSEWHERE, "elsewhere", "closed"],
+    [{ ...ELSEWHERE, isEndedByApp: true }, "ended", "closed"],
+    [{ ...AWAITED, status: "retired", failure: retired, isEnded: true }, "retired", "closed"],
+    [{ status: "failed", failure: corrupt, error: corrupt }, "error", "closed"],
+  ]);
+});
+
+test("the notice of an end names only those whose device is retired", () => {
+  const members = [ann(), ann({ agent: "agent:u-ben", user: "user:ben", device: "retired" })];
+  assert.deepEqual(noticesOf(factsOf({ members, isEnded: true })), [{ kind: "membersRetired", members: ["user:ben"] }]);
+});
+
+test("the header offers a block only between two people, and only where no notice does", () => {
+  const members = [ann(), ann({ agent: "agent:u-ben", user: "user:ben" })];
+  const offers = (view) => offersBlock(factsOf({ members, ...view }));
+  assert.equal(offers({}), true);
+  for (const view of [
+    { isBlocked: true },
+    { isEnded: true },
+    { warnings: { isReadOnly: true } },
+    { invitation: { from: "user:ben" } },
+    { members: [ann(), ann({ agent: "agent:shop", user: undefined })] },
+    { members: [...members, ann({ agent: "agent:u-cem", user: "user:cem" })] },
+  ])
+    assert.equal(offers(view), false, JSON.stringify(view));
+});
+
+test("a chat warns only of its own members and its own conversation", () => {
+  const state = {
+    connection: {},
+    keyChanges: [{ address: "agent:bob" }, { address: "agent:zoe" }],
+    quotas: [{ kind: "member-full", address: "agent:zoe", member: "agent:zoe" }],
+    conversations: [{ address: "agent:zoe" }],
+  };
+  assert.deepEqual(
+    ["agent:bob", "agent:zoe"].map((address) => warningsOf(state, address, "agent:own")),
+    [
+      { changedKeys: ["agent:bob"], fullMembers: [], isPaused: false, isReadOnly: false },
+      {
+        changedKeys: ["agent:zoe"],
+        fullMembers: ["agent:zoe"],
+        isPaused: true,
+        isReadOnly: false,
+      },
+    ],
+  );
+});

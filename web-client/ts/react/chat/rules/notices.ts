@@ -1,0 +1,136 @@
+/**
+ * A conversation can be offline, blocked, ended or on another device, and a person must learn which. This file decides what a chat says
+ * above its message field, and whether she can write. Does no I/O.
+ */
+import { hasCode } from "../../../rules/errors.js";
+import type { EndpointState } from "../../../rules/events.js";
+import type { Address, AgentAddress, Party } from "../../../rules/types.js";
+import { membersOf } from "../../../conversations/rules/address.js";
+import { partiesOf, partyOfMember } from "../../../conversations/rules/membership.js";
+import type { ConversationSnapshot } from "../../../conversations/rules/types.js";
+
+/** What the endpoint reports about a conversation, besides its view. */
+export interface Warnings {
+  /** The members whose name has shown a second key. */
+  readonly changedKeys: readonly AgentAddress[];
+  /** The members that have no room for further posts. */
+  readonly fullMembers: readonly AgentAddress[];
+  /** Whether the conversation recovers, and accepts no posts meanwhile. */
+  readonly isPaused: boolean;
+  readonly isReadOnly: boolean;
+}
+
+export function warningsOf(state: EndpointState, address: Address, own: AgentAddress): Warnings {
+  const members = membersOf(address, own);
+  return {
+    changedKeys: state.keyChanges.map((change) => change.address).filter((agent) => members.includes(agent)),
+    fullMembers: state.quotas.flatMap((one) =>
+      one.kind === "member-full" && one.address === address ? one.member : [],
+    ),
+    isPaused: state.conversations.some((one) => one.address === address),
+    isReadOnly: state.connection.isReadOnly === true,
+  };
+}
+
+export interface ChatFacts {
+  readonly view: ConversationSnapshot;
+  readonly warnings: Warnings;
+  readonly connection: {
+    readonly status: "opening" | "connecting" | "online" | "offline" | "retired" | "failed";
+    readonly error: Error | undefined;
+  };
+  readonly isEndedByApp: boolean;
+}
+
+/** Each `kind` but `error` is also the key of the notice's words. */
+export type Notice =
+  | { readonly kind: "error"; readonly error: Error; readonly canRetry: boolean }
+  | {
+      readonly kind:
+        | "elsewhere"
+        | "retired"
+        | "ended"
+        | "readOnly"
+        | "blocked"
+        | "full"
+        | "newer"
+        | "opening"
+        | "offline"
+        | "paused";
+    }
+  | { readonly kind: "invitation"; readonly from: Party; readonly preview: string | undefined }
+  | { readonly kind: "newDevice"; readonly from: Party; readonly device: AgentAddress }
+  | { readonly kind: "changedKey" | "memberFull" | "awaited" | "membersRetired"; readonly members: readonly Party[] };
+
+/** The notice of a state that waiting does not change. */
+function finalNotice({ view, warnings, connection, isEndedByApp }: ChatFacts): Notice | undefined {
+  if (connection.status === "retired") return { kind: "retired" };
+  if (hasCode(view.error, "not-a-member")) return { kind: isEndedByApp ? "ended" : "elsewhere" };
+  if (isEndedByApp) return { kind: "ended" };
+  if (view.isEnded)
+    return { kind: "membersRetired", members: partiesOf(view.members.filter(({ device }) => device === "retired")) };
+  return warnings.isReadOnly ? { kind: "readOnly" } : undefined;
+}
+
+/** Why posts are not certified now. Each reason explains those after it, so one is enough. */
+function waitNotice({ view, warnings, connection }: ChatFacts): Notice | undefined {
+  const { status } = connection;
+  if (status === "opening" || status === "offline") return { kind: status };
+  const full = partiesOf(view.members.filter(({ agent }) => warnings.fullMembers.includes(agent)));
+  if (full.length > 0) return { kind: "memberFull", members: full };
+  const awaited = partiesOf(view.members.filter(({ isAwaited }) => isAwaited));
+  if (awaited.length > 0) return { kind: "awaited", members: awaited };
+  return warnings.isPaused ? { kind: "paused" } : undefined;
+}
+
+/** What the person herself must decide. */
+function questions({ invitation, isBlocked, isFull }: ConversationSnapshot): Notice[] {
+  if (isBlocked) return [{ kind: "blocked" }];
+  if (invitation !== undefined) return [{ kind: "invitation", from: invitation.from, preview: invitation.preview }];
+  return isFull ? [{ kind: "full" }] : [];
+}
+
+/** Returns the notices of a chat, the most urgent first. */
+export function noticesOf(facts: ChatFacts): Notice[] {
+  const { view, warnings, connection } = facts;
+  const notices: Notice[] = [];
+  const changed = partiesOf(view.members.filter(({ agent }) => warnings.changedKeys.includes(agent)));
+  if (changed.length > 0) notices.push({ kind: "changedKey", members: changed });
+  const error = [view.error, connection.error].find((one) => one && !hasCode(one, "not-a-member", "device-retired"));
+  if (error !== undefined) notices.push({ kind: "error", error, canRetry: connection.status === "failed" });
+  if (view.hasNewer) notices.push({ kind: "newer" });
+  // These hide posts, so they matter also after the end.
+  for (const member of view.members)
+    if (member.device === "unaccepted")
+      notices.push({ kind: "newDevice", from: partyOfMember(member), device: member.agent });
+
+  const final = finalNotice(facts);
+  // A block holds for the user's other conversations too, so it can be ended after this one has.
+  const canUnblock = view.isBlocked && !warnings.isReadOnly && connection.status !== "retired";
+  if (final !== undefined) return canUnblock ? [...notices, final, { kind: "blocked" }] : [...notices, final];
+  const asked = questions(view);
+  const isExplained = error !== undefined || view.isLoading || view.isBlocked || view.isFull;
+  const wait = isExplained ? undefined : waitNotice(facts);
+  return [...notices, ...asked, ...(wait === undefined ? [] : [wait])];
+}
+
+/** Whether the header offers to block the other of two people. An invitation has a button of its own. */
+export function offersBlock(facts: ChatFacts): boolean {
+  const { members, isBlocked, invitation } = facts.view;
+  const areTwoPeople = members.length === 2 && members.every(({ user }) => user !== undefined);
+  return areTwoPeople && !isBlocked && invitation === undefined && finalNotice(facts) === undefined;
+}
+
+/**
+ * - `open`: the person can write and send.
+ * - `early`: she can write, but a post could not be stored yet, and a reload would lose it.
+ * - `closed`: no post can be sent, or it would follow rows that she has not seen.
+ */
+export type Writing = "open" | "early" | "closed";
+
+export function writingOf(facts: ChatFacts): Writing {
+  const { view, connection } = facts;
+  const isUnusable = connection.status === "failed" || (view.error !== undefined && !view.error.retryable);
+  if (isUnusable || finalNotice(facts) !== undefined || view.isBlocked || view.hasNewer) return "closed";
+  return view.isLoading || connection.status === "opening" ? "early" : "open";
+}

@@ -1,0 +1,80 @@
+/**
+ * A post says which rows its author has seen, and a row that she has not seen must stay unread. So a chat counts a row as seen only when
+ * its end has been on the screen, or lies above one that has. This file keeps that count, and places the line "New". Does no I/O.
+ */
+import type { ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
+
+/** The hashes that a row had when the person saw it first, and last. */
+interface SeenHashes {
+  readonly first: string;
+  readonly last: string;
+}
+
+/** How far a person has read one conversation. Each change returns a new value, and otherwise the same one. */
+export class Reading {
+  /** By each row's key. */
+  readonly #seen: ReadonlyMap<string, SeenHashes>;
+  /** `returning` lasts until the person sees her first unread row, or writes. */
+  readonly #phase: "returning" | "reading";
+  /** The key of the row below the line "New". */
+  readonly firstNew: string | undefined;
+
+  constructor(
+    seen: ReadonlyMap<string, SeenHashes> = new Map(),
+    phase: "returning" | "reading" = "returning",
+    firstNew?: string,
+  ) {
+    this.#seen = seen;
+    this.#phase = phase;
+    this.firstNew = firstNew;
+  }
+
+  seenOf(rows: readonly Row[]): Row[] {
+    return rows.filter((row) => this.#isSeen(row));
+  }
+
+  /** A dishonest author can announce one text, and have another certified. */
+  isReplaced({ key, hash }: Row): boolean {
+    return (this.#seen.get(key)?.first ?? hash) !== hash;
+  }
+
+  /** How many posts of others the person has not reached. */
+  unseenIn(rows: readonly Row[]): number {
+    return rows.filter((row) => !row.mine && !this.#isSeen(row)).length;
+  }
+
+  /** The chat is on the screen. If the person returns to unread rows, the line moves to the first. */
+  show(rows: readonly Row[]): Reading {
+    const first = this.#phase === "returning" ? rows.find(({ isUnread }) => isUnread) : undefined;
+    return first === undefined ? this : new Reading(this.#seen, "reading", first.key);
+  }
+
+  /** The first `count` rows end above the lower edge of the screen. */
+  see(rows: readonly Row[], count: number): Reading {
+    const reached = rows.slice(0, count);
+    if (reached.every((row) => this.#isSeen(row))) return this;
+    const keys = new Set(rows.map(({ key }) => key));
+    const seen = new Map([...this.#seen].filter(([key]) => keys.has(key)));
+    for (const { key, hash } of reached) seen.set(key, { first: seen.get(key)?.first ?? hash, last: hash });
+    return new Reading(seen, this.#phase, this.firstNew);
+  }
+
+  /** The chat has left the screen. */
+  hide(): Reading {
+    return this.#phase === "returning" ? this : new Reading(this.#seen, "returning", this.firstNew);
+  }
+
+  /** The person has sent a post, so nothing above it is new to her. */
+  answer(): Reading {
+    return new Reading(this.#seen, "reading");
+  }
+
+  #isSeen({ key, hash }: Row): boolean {
+    return this.#seen.get(key)?.last === hash;
+  }
+}
+
+/** Whether unread posts lie above the loaded rows. Marking those rows as read would mark them too. */
+export function hasBuriedPosts({ rows, unread, hasOlder }: ConversationSnapshot): boolean {
+  return hasOlder && unread > rows.filter(({ isUnread }) => isUnread).length;
+}

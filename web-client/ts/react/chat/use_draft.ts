@@ -1,0 +1,21 @@
+/** The message field and the list both show a conversation's draft. This hook finds its `DraftStore`, and subscribes to it. */
+import { useSyncExternalStore } from "react";
+import type { Address } from "../../rules/types.js";
+import { addressesOf } from "../../conversations/rules/address.js";
+import { useProvidedSession } from "../provider.js";
+import type { Session } from "../session.js";
+import { DraftStore } from "./draft_store.js";
+import type { Draft } from "./rules/draft.js";
+
+const stores = /* @__PURE__ */ new WeakMap<Session, Map<string, DraftStore>>();
+
+/** The draft stays while the endpoint fails and opens again, but no other agent of the same provider gets it. */
+export function useDraft(address: Address): [Draft, DraftStore] {
+  const session = useProvidedSession();
+  const own = session.lastAddress;
+  const key = own === undefined ? "" : `${own} ${addressesOf(address, own).address}`;
+  const byKey = stores.get(session) ?? new Map<string, DraftStore>();
+  const store = byKey.get(key) ?? new DraftStore(() => session.isStarted);
+  stores.set(session, byKey.set(key, store));
+  return [useSyncExternalStore(store.subscribe, store.get, store.get), store];
+}

@@ -1,0 +1,110 @@
+/**
+ * All components of an app must share one endpoint. This is the React context provider that owns it, with the hooks that read it.
+ * `session.ts` manages the endpoint's lifecycle.
+ */
+import { invalidOptions } from "../rules/errors.js";
+import {
+  createContext,
+  createElement,
+  type ReactNode,
+  useContext,
+  useEffect,
+  useMemo,
+  useRef,
+  useSyncExternalStore,
+} from "react";
+import type { Endpoint, OpenOptions } from "../endpoint/index.js";
+import type { AgentAddress, UserAddress } from "../rules/types.js";
+import { openerOf } from "./opener.js";
+import { OPENING, Session, type SessionState } from "./session.js";
+
+/** The options of `Endpoint.open`, or an `endpoint` that the app opens and closes itself. */
+export type ConclaveProviderProps = (OpenOptions | { readonly endpoint: Endpoint }) & { readonly children?: ReactNode };
+
+/** The result of {@link useConnection}. */
+export interface ConnectionState {
+  /** `opening` until there is an endpoint. `failed` if opening has failed, or if the endpoint has ended. A `retired` device only reads its history. */
+  readonly status: "opening" | "connecting" | "online" | "offline" | "retired" | "failed";
+  /** Why it has failed, is retired, or is `offline` for lack of storage. If the error is `retryable`, the endpoint opens again by itself. */
+  readonly error: Error | undefined;
+  /** This agent, once it is open. */
+  readonly address: AgentAddress | undefined;
+  /** This agent's user, if it has one. */
+  readonly user: UserAddress | undefined;
+  /** Opens again after a failure. */
+  retry(): void;
+  /** Deletes this agent with its history, as `Endpoint.reset` does, and opens a new device. The agent's other tabs must be closed. */
+  reset(): Promise<void>;
+}
+
+const SessionContext = /* @__PURE__ */ createContext<Session | undefined>(undefined);
+
+/**
+ * Opens an endpoint while it is mounted. Its children always render, also on a server, where nothing is opened.
+ *
+ * It opens another endpoint when a prop that selects the agent changes: `url`, `backend`, `name`, `user`, `store`, `storageName` or `readOnly`.
+ * The latest `credential` is always used. When another user logs in, change `user` or the provider's `key`.
+ *
+ * It works in `StrictMode` and across hot reloads. While a login has expired, the status is `offline`, and the provider keeps
+ * trying.
+ *
+ * @example
+ * ```tsx
+ * <ConclaveProvider key={userId} url="/conclave" credential={getToken}>
+ *   <Inbox />
+ * </ConclaveProvider>
+ * ```
+ */
+export function ConclaveProvider(props: ConclaveProviderProps): ReactNode {
+  const latest = useRef(props);
+  useEffect(() => void (latest.current = props));
+  const { endpoint, ...options } = props as OpenOptions & { readonly endpoint?: Endpoint };
+  const { url, backend, name, user, store, storageName, readOnly, credential } = options;
+  const session = useMemo(
+    () =>
+      new Session(endpoint ? { open: async () => endpoint } : openerOf(options, () => latest.current as OpenOptions)),
+    [endpoint, String(url), backend, name, user, String(store), storageName, readOnly, credential === undefined],
+  );
+  useEffect(() => {
+    session.start();
+    return () => session.stop();
+  }, [session]);
+  return createElement(SessionContext.Provider, { value: session }, props.children);
+}
+
+/** The provider's session, without a subscription to its state. @internal */
+export function useProvidedSession(): Session {
+  const session = useContext(SessionContext);
+  if (session === undefined) throw invalidOptions("this hook needs a <ConclaveProvider> above it");
+  return session;
+}
+
+/** @internal */
+export function useSession<T>(select: (state: SessionState) => T): [T, Session] {
+  const session = useProvidedSession();
+  const selected = useSyncExternalStore(
+    session.subscribe,
+    () => select(session.get()),
+    () => select(OPENING),
+  );
+  return [selected, session];
+}
+
+/** Returns the provider's endpoint, for what the other hooks do not cover. It is `undefined` while none is open, and {@link useConnection} says why. */
+export function useEndpoint(): Endpoint | undefined {
+  return useSession(({ endpoint }) => endpoint)[0];
+}
+
+/** The provider's endpoint, also while its store is still being checked. @internal */
+export function useReadable(): Endpoint | undefined {
+  return useSession((state) => (state.status === "opening" ? state.early : state.endpoint))[0];
+}
+
+/** Returns whether the endpoint is open and online, and who it is. */
+export function useConnection(): ConnectionState {
+  const [state, { retry, reset }] = useSession((whole) => whole);
+  return useMemo(() => {
+    const { status, error, endpoint } = state;
+    return { status, error, address: endpoint?.address, user: endpoint?.user, retry, reset };
+  }, [state, retry, reset]);
+}

@@ -1,0 +1,70 @@
+/**
+ * A reload, the Back button and a click on a notification must all lead to the right conversation. So this hook keeps the selected one in
+ * the page's fragment, in the form that `notifications/tray.ts` links to.
+ */
+import { useEffect, useState } from "react";
+import { hasCode } from "../rules/errors.js";
+import type { Address, Party } from "../rules/types.js";
+import { addressWith } from "../app/address_with.js";
+import { omitsDevice } from "../conversations/rules/membership.js";
+import { useReadable, useProvidedSession } from "./provider.js";
+import { useConversation } from "./use_conversations.js";
+
+/** The result of {@link useSelectedConversation}. The functions need no `this`. */
+export interface SelectedConversation {
+  /**
+   * `undefined` if none is selected, and during the first render. A link can have any text here, and a view reports an invalid one.
+   * A `group:` of other people counts as none, because a post would begin a new group with all of them.
+   */
+  readonly address: Address | undefined;
+  /** Selects a conversation, or none. */
+  select(address: Address | undefined): void;
+  /**
+   * Selects the conversation with these users and agents, which may be a new one.
+   *
+   * @throws the errors of {@link app!addressWith addressWith}, or that of the endpoint's opening, for which it waits.
+   */
+  selectWith(members: readonly Party[]): Promise<void>;
+}
+
+const addressInPage = (): Address | undefined =>
+  (new URLSearchParams(location.hash.slice(1)).get("conversation") || undefined) as Address | undefined;
+
+function select(address: Address | undefined): void {
+  location.hash = address === undefined ? "" : `conversation=${encodeURIComponent(address)}`;
+}
+
+/**
+ * Returns the conversation that the page's address names, as in `/#conversation=agent%3Ashop`. If your router uses the fragment, keep the
+ * address in that router instead.
+ *
+ * @example
+ * ```tsx
+ * const { address, select } = useSelectedConversation();
+ * return <><ConversationList selected={address} onSelect={select} /><Chat address={address} /></>;
+ * ```
+ */
+export function useSelectedConversation(): SelectedConversation {
+  const endpoint = useReadable();
+  const session = useProvidedSession();
+  const [address, setAddress] = useState<Address | undefined>(undefined);
+  useEffect(() => {
+    const follow = (): void => setAddress(addressInPage());
+    follow();
+    addEventListener("hashchange", follow);
+    return () => removeEventListener("hashchange", follow);
+  }, []);
+
+  // If the group has another device of the own user, its view says so, and takes no post.
+  const isOfOthers = address !== undefined && endpoint !== undefined && omitsDevice(address, endpoint);
+  const { error } = useConversation(isOfOthers ? address : undefined);
+
+  async function selectWith(members: readonly Party[]): Promise<void> {
+    select(await addressWith(await session.whenOpen(), members));
+  }
+  return {
+    address: isOfOthers && !hasCode(error, "not-a-member", "invalid-address") ? undefined : address,
+    select,
+    selectWith,
+  };
+}

@@ -1,0 +1,97 @@
+/**
+ * The tab that holds a store's lock, the *owner*, runs the endpoint for all tabs, and must let go of everything when it stops. This is all
+ * that it has only during that time: the endpoint, and a session for each attached tab.
+ */
+import type { ConclaveError } from "../rules/errors.js";
+import { Deferred } from "../rules/util/deferred.js";
+import type { Peers } from "../hosts/host.js";
+import type { LocalEndpoint } from "../owner/local_endpoint.js";
+import { EventBatcher } from "./event_batcher.js";
+import { parse, TABS_MAX, withVersion } from "./protocol.js";
+import { RpcClient } from "./rpc_client.js";
+import { RpcServer } from "./rpc_server.js";
+import { agentField, type Sharing, TOO_MANY_TABS } from "./welcome.js";
+
+export class Ownership {
+  readonly #endpoint: LocalEndpoint;
+  /** A random name for this period of ownership. Messages with another one were meant for an earlier owner. */
+  readonly #epoch: string;
+  readonly #peers: Peers;
+  readonly #sharing: Sharing;
+  readonly #server: RpcServer;
+  /** The attached tabs, each with a function that closes its session. */
+  readonly #sessions = new Map<string, () => void>();
+  readonly #failedToClose = new Deferred<never>();
+
+  constructor(endpoint: LocalEndpoint, epoch: string, peers: Peers, sharing: Sharing) {
+    this.#endpoint = endpoint;
+    this.#epoch = epoch;
+    this.#peers = peers;
+    this.#sharing = sharing;
+    this.#server = new RpcServer(endpoint, epoch, () => peers.flush());
+  }
+
+  /** Starts the session for the owner's own calls, which needs no channel. */
+  acceptSelf(): RpcClient {
+    const session = this.#server.accept((message) => rpc.receive(message));
+    const rpc = new RpcClient(this.#epoch, session.receive);
+    return rpc;
+  }
+
+  /** Starts a session for a tab that sent `hello`, in place of any that the tab had. */
+  accept(tab: string): void {
+    this.#sessions.get(tab)?.();
+    const epoch = this.#epoch;
+    const channel = this.#peers.channel(tab, (data) => {
+      const message = parse(data);
+      if (typeof message !== "object" || !("epoch" in message) || message.epoch !== epoch) return;
+      if (message.kind === "bye") closeSession();
+      else session.receive(message);
+    });
+    if (this.#sessions.size >= TABS_MAX) {
+      channel.postMessage(withVersion({ kind: "welcome", epoch, agent: TOO_MANY_TABS }));
+      return channel.close();
+    }
+    const batcher = new EventBatcher((message) => channel.postMessage(withVersion(message)));
+    const session = this.#server.accept((message) => batcher.send(message));
+    const gone = new AbortController();
+    const closeSession = (): void => {
+      this.#sessions.delete(tab);
+      gone.abort();
+      session.close();
+      batcher.flush();
+      channel.close();
+    };
+    this.#sessions.set(tab, closeSession);
+    this.#peers.onLeft(tab, gone.signal, closeSession);
+    channel.postMessage(withVersion({ kind: "welcome", epoch, agent: agentField(this.#sharing) }));
+  }
+
+  /** Closes the sessions of the other tabs. The owner's own session stays, to get the endpoint's last answers. */
+  closeSessions(): void {
+    for (const closeSession of [...this.#sessions.values()]) closeSession();
+  }
+
+  async closeEndpoint(): Promise<void> {
+    try {
+      await this.#endpoint.close();
+    } catch (thrown) {
+      this.#failedToClose.reject(thrown);
+      throw thrown;
+    }
+  }
+
+  /**
+   * Calls `onClosed` when the endpoint has closed, and resolves with its failure, if it had one. Rejects if {@link closeEndpoint}
+   * fails, so that the tab still releases the lock.
+   */
+  ended(onClosed: () => void): Promise<ConclaveError | undefined> {
+    const answered = this.#endpoint.closed.then(async (failure) => {
+      onClosed();
+      // Only the endpoint's last answers show whether a pending post was recorded.
+      await this.#endpoint.answered();
+      return failure;
+    });
+    return Promise.race([answered, this.#failedToClose.promise]);
+  }
+}

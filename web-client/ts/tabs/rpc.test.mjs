@@ -1,0 +1,486 @@
+// Calls between the tabs of one store, without a browser: the parser, the RPC client and server, the subscription.
+
+import assert from "node:assert/strict";
+import { getEventListeners } from "node:events";
+import { describe, test } from "node:test";
+import { parse, withVersion, IN_FLIGHT_MAX, PROTOCOL } from "./protocol.ts";
+import { RpcClient, DISCONNECTED } from "./rpc_client.ts";
+import { RpcServer } from "./rpc_server.ts";
+import { OPERATIONS } from "../owner/local_endpoint.ts";
+import { currentValuesVersion } from "../rules/value_migrations.ts";
+import { OWNER_ENDED } from "../owner/messages.ts";
+import { Messages } from "../endpoint/posts/messages.ts";
+import { Log } from "../rules/log/log.ts";
+import { Broadcast } from "../rules/util/broadcast.ts";
+import { TabSubscription } from "./subscription.ts";
+import { fromCore } from "../wasm/core_errors.ts";
+import { ConclaveError } from "../rules/errors.ts";
+
+/** A fake endpoint. Each call waits in `asked` until the test settles it. */
+class Scripted {
+  asked = [];
+  listeners = new Set();
+  call(operation, args, signal) {
+    return new Promise((resolve, reject) => this.asked.push({ operation, args, signal, resolve, reject }));
+  }
+  watch(listener) {
+    this.listeners.add(listener);
+    listener(["now"]);
+    return () => this.listeners.delete(listener);
+  }
+  /** Lets pending work run, then lists the calls as `operation arguments`. */
+  async calls() {
+    await turn();
+    return this.asked.map(({ operation, args }) => `${operation} ${JSON.stringify(args)}`);
+  }
+}
+
+/** Lets all pending microtasks run. */
+const turn = () => new Promise((resolve) => setImmediate(resolve));
+
+/** Connects an RPC client to `endpoint`, cloning and parsing messages as between real tabs. */
+const connectTo = (endpoint, epoch = "epoch", flushLocks = async () => undefined) => {
+  const server = new RpcServer(endpoint, epoch, flushLocks);
+  const session = server.accept((message) => rpc.receive(parse(structuredClone(withVersion(message)))));
+  const rpc = new RpcClient(epoch, (message) => session.receive(parse(structuredClone(withVersion(message)))));
+  return { rpc, server, leave: session.close };
+};
+
+const delivery = (letter) => [`dlv_${letter.repeat(43)}`, JSON.stringify({ postId: letter })];
+
+describe("messages between tabs", () => {
+  test("every message of the protocol is read back as it was", () => {
+    for (const message of [
+      { kind: "hello", tab: "a" },
+      { kind: "owner", epoch: "e", state: "opening" },
+      { kind: "welcome", epoch: "e", agent: "" },
+      { kind: "call", epoch: "e", number: 1, operation: "send", args: [] },
+      { kind: "abort", epoch: "e", number: 1 },
+      { kind: "bye", epoch: "e" },
+      { kind: "response", epoch: "e", number: 1, result: "" },
+      { kind: "failure", epoch: "e", number: 1, failure: { code: "closed" } },
+      { kind: "events", epoch: "e", number: 1, events: [] },
+    ]) {
+      const { protocol, ...read } = parse(withVersion(message));
+      assert.equal(protocol, PROTOCOL);
+      assert.deepEqual(read, message);
+    }
+  });
+
+  test("anything else is nothing, and another protocol shows only its owners and its hellos", () => {
+    const good = withVersion({ kind: "response", epoch: "e", number: 1, result: "" });
+    for (const data of [
+      undefined,
+      null,
+      7,
+      "hello",
+      [],
+      {},
+      { kind: "hello", tab: "a" },
+      { ...good, number: "1" },
+      { ...good, epoch: undefined },
+      { ...good, kind: "events", events: {} },
+      { ...good, kind: "toString" },
+      { ...good, protocol: String(PROTOCOL) },
+      { protocol: PROTOCOL, kind: "failure", epoch: "e", number: 1, failure: null },
+      { ...good, protocol: PROTOCOL + 1 },
+      { protocol: PROTOCOL + 1, kind: "owner", state: "leaving" },
+    ]) {
+      assert.equal(parse(data), undefined, JSON.stringify(data));
+    }
+    assert.equal(parse({ protocol: PROTOCOL + 1, kind: "owner", state: "open" }), "newer");
+    assert.equal(parse({ protocol: PROTOCOL + 1, kind: "hello" }), "newer");
+    assert.equal(parse({ protocol: 1, kind: "welcome" }), "older-owner");
+    assert.equal(parse({ protocol: 1, kind: "hello" }), "older-hello");
+  });
+
+  test("the protocol's number stands for these operations and this version of the values", () => {
+    assert.deepEqual(
+      { protocol: PROTOCOL, values: currentValuesVersion(), operations: Object.keys(OPERATIONS).sort() },
+      {
+        // Raise `PROTOCOL` with any change below.
+        protocol: 11,
+        values: 5,
+        operations:
+          `acknowledge admitAddress agents arrivals card checkRegistryKey choose choosePush clearStatistics clockOffset
+          contacts conversations createUpload drain findSent forget history holdSends invitations isRegistered
+          listValues load markDue name next nudge peek peekPage preview principal principals pushRound pushServerKey pushTarget
+          readValue registryKey retire safetyNumber scrub send
+          sendOnce settled signHead statistics subscribe sweep timestamp unloadAll
+          unsubscribe userId wake writeValue`.split(/\s+/),
+      },
+    );
+  });
+});
+
+describe("an RPC client of the owner", () => {
+  test("answers come to their own calls, whatever their order", async () => {
+    const endpoint = new Scripted();
+    const { rpc } = connectTo(endpoint);
+    const one = rpc.call("history", ["1"]);
+    const two = rpc.call("verify", ["2"]);
+    endpoint.asked[1].resolve("second");
+    endpoint.asked[0].resolve("first");
+    assert.deepEqual(await Promise.all([one, two]), ["first", "second"]);
+  });
+
+  test("a failure crosses with its class, code, words, retryability and cause", async () => {
+    const endpoint = new Scripted();
+    const { rpc } = connectTo(endpoint);
+    const sending = rpc.call("send", []);
+    const cause = new ConclaveError("persistence-failed", "the disk", { cause: new RangeError("deep") });
+    endpoint.asked[0].reject(new ConclaveError("network-unavailable", "out of reach", { retryable: true, cause }));
+    const failure = await sending.catch((error) => error);
+    assert.ok(failure instanceof ConclaveError);
+    assert.deepEqual([failure.code, failure.message, failure.retryable], ["network-unavailable", "out of reach", true]);
+    assert.ok(failure.cause instanceof ConclaveError);
+    assert.equal(failure.cause.code, "persistence-failed");
+    assert.ok(failure.cause.cause instanceof RangeError);
+  });
+
+  test("an abort rejects with the signal's reason at once and reaches the owner", async () => {
+    const endpoint = new Scripted();
+    const { rpc } = connectTo(endpoint);
+    const controller = new AbortController();
+    const sending = rpc.call("send", [], controller.signal);
+    controller.abort("enough");
+    assert.equal(await sending.catch((reason) => reason), "enough");
+    assert.ok(endpoint.asked[0].signal.aborted);
+  });
+
+  test("a call that waits while the owner's endpoint ends gets no answer, and is left for the next owner", async () => {
+    const endpoint = new Scripted();
+    const { rpc } = connectTo(endpoint);
+    const outcome = rpc.call("peek", [0, true]).catch((reason) => reason);
+    endpoint.asked[0].resolve(OWNER_ENDED);
+    await turn();
+    rpc.disconnect();
+    assert.equal(await outcome, DISCONNECTED);
+  });
+
+  test("what waits when the owner is gone is to be asked again, and a late answer is nobody's", async () => {
+    const endpoint = new Scripted();
+    const { rpc } = connectTo(endpoint);
+    const sending = rpc.call("send", []);
+    rpc.disconnect();
+    endpoint.asked[0].resolve("late");
+    assert.equal(await sending.catch((reason) => reason), DISCONNECTED);
+    assert.equal(await rpc.call("send", []).catch((reason) => reason), DISCONNECTED);
+  });
+
+  test("a tab has no more than its quota of calls open, on either side", async () => {
+    const endpoint = new Scripted();
+    const { rpc, server } = connectTo(endpoint);
+    const waiting = Array.from({ length: IN_FLIGHT_MAX }, () => rpc.call("send", []));
+    const refusal = await rpc.call("send", []).catch((error) => error);
+    assert.ok(refusal instanceof ConclaveError && refusal.retryable);
+    assert.match(refusal.message, /this tab has 1024 calls open/);
+    assert.equal(endpoint.asked.length, IN_FLIGHT_MAX);
+    endpoint.asked[0].resolve(undefined);
+    await waiting[0];
+    rpc.call("send", []);
+    assert.equal(endpoint.asked.length, IN_FLIGHT_MAX + 1);
+    const replies = [];
+    const careless = server.accept((message) => replies.push(message));
+    for (let number = 0; number <= IN_FLIGHT_MAX; number += 1) {
+      careless.receive({ kind: "call", epoch: "epoch", number, operation: "send", args: [] });
+    }
+    assert.equal(endpoint.asked.length, 2 * IN_FLIGHT_MAX + 1);
+    assert.deepEqual(
+      replies.map(({ kind, number }) => [kind, number]),
+      [["failure", IN_FLIGHT_MAX]],
+    );
+  });
+
+  test("a call beyond what the owner still carries out of given up ones is refused and not left without an answer", async () => {
+    const endpoint = new Scripted();
+    const { rpc } = connectTo(endpoint);
+    const controller = new AbortController();
+    const given = Array.from({ length: IN_FLIGHT_MAX }, () => rpc.call("send", [], controller.signal));
+    controller.abort("enough");
+    await Promise.allSettled(given);
+    const refused = await rpc.call("history", []).catch((error) => error);
+    assert.ok(refused instanceof ConclaveError && refused.retryable, String(refused));
+    assert.match(refused.message, /this tab has 1024 calls open/);
+    endpoint.asked[0].reject("enough");
+    await turn();
+    const taken = rpc.call("history", []);
+    endpoint.asked.at(-1).resolve("page");
+    assert.equal(await taken, "page");
+  });
+
+  test("a failure with a code that is not known here is a failure all the same", () => {
+    const failure = fromCore({ code: "of-a-later-release", message: "away", retryable: true });
+    assert.ok(failure instanceof ConclaveError);
+    assert.deepEqual([failure.code, failure.message, failure.retryable], ["of-a-later-release", "away", true]);
+  });
+
+  test("a watch begins with the present state and ends on both sides", async () => {
+    const endpoint = new Scripted();
+    const { rpc } = connectTo(endpoint);
+    const received = [];
+    const stop = rpc.watch((events) => received.push(events));
+    for (const listener of endpoint.listeners) listener(["then"]);
+    stop();
+    await turn();
+    assert.deepEqual(received, [["now"], ["then"]]);
+    assert.equal(endpoint.listeners.size, 0);
+  });
+});
+
+describe("the readers of several tabs", () => {
+  /** A fake endpoint with the module's rules: one subscriber, who starts at the oldest unacknowledged delivery. */
+  class Deliveries {
+    unacknowledged = [];
+    #reader;
+    #wake = () => undefined;
+    add(letter) {
+      this.unacknowledged.push(letter);
+      this.#wake();
+    }
+    async call(operation, [id]) {
+      if (operation === "subscribe") {
+        assert.equal(this.#reader, undefined);
+        return (this.#reader = { given: new Set() });
+      }
+      if (operation === "unsubscribe") {
+        this.#reader = undefined;
+        return this.#wake();
+      }
+      while (this.#reader === id) {
+        const letter = this.unacknowledged.find((one) => !id.given.has(one));
+        if (letter !== undefined) return id.given.add(letter) && delivery(letter);
+        await new Promise((resolve) => (this.#wake = resolve));
+      }
+    }
+  }
+
+  /** An owner. `tab(rank)` connects a tab that reads; its `got` lists the letters, and `read()` asks for one more. */
+  const owner = (flushLocks = async () => undefined) => {
+    const endpoint = new Deliveries();
+    const server = new RpcServer(endpoint, "epoch", flushLocks);
+    const tab = (rank) => {
+      const session = server.accept((message) => rpc.receive(message));
+      const rpc = new RpcClient("epoch", session.receive);
+      const subscription = new TabSubscription(
+        async () => rpc,
+        () => undefined,
+        rank,
+      );
+      const got = [];
+      const note = (raw) => got.push(raw && JSON.parse(raw[1]).postId);
+      const read = () => void subscription.next().then(note, (error) => got.push(error.code));
+      read();
+      return { got, read, subscription, leave: session.close };
+    };
+    return { endpoint, tab };
+  };
+
+  // CONV-M08
+  test("a second reader is refused unless it takes over, and then the first waits for it to leave", async () => {
+    const { endpoint, tab } = owner();
+    const first = tab();
+    const refused = tab();
+    const newer = tab(1);
+    await turn();
+    endpoint.add("a");
+    await turn();
+    assert.deepEqual([first.got, refused.got, newer.got], [[], ["already-listening"], ["a"]]);
+    newer.leave();
+    await turn();
+    assert.deepEqual(first.got, ["a"], "it was not acknowledged");
+  });
+
+  test("a reader finishes its message before a newer one gets any", async () => {
+    const { endpoint, tab } = owner();
+    for (const letter of "ab") endpoint.add(letter);
+    const older = tab(1);
+    await turn();
+    const newer = tab(2);
+    await turn();
+    assert.deepEqual([older.got, newer.got], [["a"], []]);
+    endpoint.unacknowledged.shift();
+    older.read();
+    await turn();
+    assert.deepEqual([older.got, newer.got], [["a"], ["b"]]);
+  });
+
+  test("the newest reader has the turn, in whatever order the readers reach a new owner", async () => {
+    const { endpoint, tab } = owner();
+    const middle = tab(2);
+    const newest = tab(3);
+    const oldest = tab(1);
+    await turn();
+    endpoint.add("a");
+    await turn();
+    assert.deepEqual([oldest.got, middle.got, newest.got], [[], [], ["a"]]);
+    await oldest.subscription.cancel();
+    await turn();
+    assert.deepEqual(oldest.got, [undefined], "a waiting reader can end");
+  });
+
+  test("a delivery that is on its way to a cancelled reader is not handed out", async () => {
+    const { rpc } = connectTo({ call: async (operation) => (operation === "next" ? delivery("a") : 1) });
+    const late = { call: (...args) => rpc.call(...args).finally(() => args[0] === "next" && taken.cancel()) };
+    const taken = new TabSubscription(
+      async () => late,
+      () => undefined,
+    );
+    assert.equal(await taken.next(), undefined);
+  });
+
+  test("a reader that died just now does not keep the next one out, and one that leaves meanwhile takes no turn", async () => {
+    const { endpoint, tab } = owner(async () => {
+      for (const gone of [dead, leaving]) gone.leave();
+    });
+    const dead = tab();
+    await turn();
+    const leaving = tab();
+    const next = tab();
+    endpoint.add("a");
+    await turn();
+    assert.deepEqual([leaving.got, next.got], [[], ["a"]]);
+  });
+});
+
+describe("a subscription over several owners", () => {
+  /** Creates a subscription whose owners the test starts. */
+  const subscription = () => {
+    let arrived;
+    let next = new Promise((resolve) => (arrived = resolve));
+    const owners = [];
+    return {
+      owners,
+      taken: new TabSubscription(
+        () => next,
+        () => undefined,
+      ),
+      /** Starts an owner, which accepts the subscription. */
+      async comes() {
+        const endpoint = new Scripted();
+        const owner = { endpoint, ...connectTo(endpoint, `epoch ${owners.length}`) };
+        owners.push(owner);
+        arrived(owner.rpc);
+        await turn();
+        endpoint.asked.shift().resolve(1);
+        await turn();
+        return owner;
+      },
+      goes() {
+        next = new Promise((resolve) => (arrived = resolve));
+        owners.at(-1).rpc.disconnect();
+      },
+    };
+  };
+
+  test("what was given out and not acknowledged is not given out again; what was on its way is not lost", async () => {
+    const { taken, comes, goes } = subscription();
+    const read = () => taken.next();
+    const one = read();
+    const first = await comes();
+    first.endpoint.asked.shift().resolve(delivery("a"));
+    assert.deepEqual(await one, delivery("a"));
+    const two = read();
+    await turn();
+    goes();
+    first.endpoint.asked.shift().resolve(delivery("b"));
+    const second = await comes();
+    second.endpoint.asked.shift().resolve(delivery("a"));
+    await turn();
+    second.endpoint.asked.shift().resolve(delivery("b"));
+    assert.deepEqual(await two, delivery("b"));
+  });
+
+  test("an endpoint that ends elsewhere does not end the iteration; to cancel it does", async () => {
+    const { taken, comes, goes } = subscription();
+    const reading = taken.next();
+    const first = await comes();
+    first.endpoint.asked.shift().resolve(undefined);
+    await turn();
+    goes();
+    const second = await comes();
+    assert.equal(second.endpoint.asked[0].operation, "next");
+    const cancelled = taken.cancel();
+    second.endpoint.asked.shift().resolve(undefined);
+    assert.equal(await reading, undefined);
+    assert.deepEqual(await second.endpoint.calls(), ["unsubscribe [1]"]);
+    second.endpoint.asked.shift().resolve(undefined);
+    await cancelled;
+  });
+
+  test("a cancelled wait for the next owner ends at once", async () => {
+    const { taken, comes, goes } = subscription();
+    const reading = taken.next();
+    await comes();
+    goes();
+    await turn();
+    await taken.cancel();
+    assert.equal(await reading, undefined);
+  });
+
+  /** A minimal `EndpointClient` for reading messages. `read` supplies the deliveries. */
+  const clientOver = (read) => {
+    const { rpc } = connectTo(new Owner(read));
+    let held;
+    return {
+      log: new Log({}),
+      closed: new Promise(() => {}),
+      subscribe() {
+        if (held !== undefined) throw new ConclaveError("already-listening", "messages are already being read");
+        const subscription = new TabSubscription(
+          async () => rpc,
+          () => {
+            if (held === subscription) held = undefined;
+          },
+        );
+        return (held = subscription);
+      },
+    };
+  };
+
+  /** A fake endpoint that allows one subscriber and subscribes asynchronously. */
+  class Owner {
+    #read;
+    #count = 0;
+    #subscriber;
+    constructor(read) {
+      this.#read = read;
+    }
+    async call(operation, args) {
+      await turn();
+      const [subscription] = args;
+      if (operation === "next") return subscription === this.#subscriber ? this.#read(subscription) : undefined;
+      if (operation === "unsubscribe" && subscription === this.#subscriber) this.#subscriber = undefined;
+      if (operation !== "subscribe") return undefined;
+      if (this.#subscriber !== undefined)
+        throw new ConclaveError("already-listening", "messages are already being read");
+      return (this.#subscriber = ++this.#count);
+    }
+  }
+
+  test("an iteration that is ended while it begins is not in the way of the next", async () => {
+    const client = clientOver(() => delivery("a"));
+    const controller = new AbortController();
+    const first = new Messages(client, controller).next();
+    controller.abort();
+    const { value } = await new Messages(client).next();
+    assert.equal(value.message.postId, "a");
+    assert.deepEqual(await first, { done: true, value: undefined });
+  });
+
+  test("an iteration that failed is not in the way of the next", async () => {
+    const client = clientOver((subscription) => {
+      if (subscription === 1) throw new ConclaveError("unknown", "a stored message does not decode");
+      return delivery("a");
+    });
+    await assert.rejects(new Messages(client).next(), { code: "unknown" });
+    assert.equal((await new Messages(client).next()).value.message.postId, "a");
+  });
+
+  test("what has ended listens to its signal no longer", async () => {
+    const { signal } = new AbortController();
+    await new Broadcast().subscribe([], signal).return();
+    await new Messages(clientOver(), { signal }).return();
+    assert.deepEqual(getEventListeners(signal, "abort"), []);
+  });
+});

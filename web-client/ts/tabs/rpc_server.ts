@@ -1,0 +1,102 @@
+/**
+ * Several tabs can open one store, but only one of them, the *owner*, runs the engine. This runs the calls of all tabs there, and the
+ * owner's own calls take the same path. `rpc_client.ts` is the other side.
+ */
+import { toCore } from "../wasm/core_errors.js";
+import type { LocalEndpoint } from "../owner/local_endpoint.js";
+import { OWNER_ENDED } from "../owner/messages.js";
+import { whenAborted } from "../rules/util/abort.js";
+import { IN_FLIGHT_MAX, type Post, type TabMessage } from "./protocol.js";
+import { type Reader, Readers } from "./readers.js";
+import { alreadyListening, tooManyCalls } from "./call_errors.js";
+
+/** The server's end of the connection to one tab. */
+export interface RpcSession {
+  receive(message: TabMessage): void;
+  /** Aborts the tab's calls and frees its subscription. */
+  close(): void;
+}
+
+export class RpcServer {
+  readonly #endpoint: LocalEndpoint;
+  /** A random name for this tab's period of ownership. Every answer has it, so that a tab can drop those of an earlier owner. */
+  readonly #epoch: string;
+  readonly #readers: Readers;
+  /** Resolves once every tab that has already died has been detected. */
+  readonly #flushLocks: () => Promise<unknown>;
+
+  constructor(endpoint: LocalEndpoint, epoch: string, flushLocks: () => Promise<unknown>) {
+    this.#endpoint = endpoint;
+    this.#epoch = epoch;
+    this.#readers = new Readers(endpoint);
+    this.#flushLocks = flushLocks;
+  }
+
+  /** Starts a session with a tab. `post` sends to that tab. */
+  accept(post: Post): RpcSession {
+    const open = new Map<number, AbortController>();
+    let isClosed = false;
+    const epoch = this.#epoch;
+    // A tab keeps only its latest subscription, so one that it cancelled while subscribing cannot block the next.
+    let subscription: (Reader & { readonly id: number }) | undefined;
+    const unsubscribe = (): void => {
+      if (subscription !== undefined) this.#readers.leave(subscription);
+      subscription = undefined;
+    };
+    /** Of several readers of messages, the one with the highest rank gets them. Without a rank, the tab wants to be the only one. */
+    const subscribe = async (id: number, rank: unknown): Promise<number> => {
+      unsubscribe();
+      const hasRank = Number.isFinite(rank);
+      const mine = (subscription = { id, rank: hasRank ? Number(rank) : 0 });
+      // The other reader may be a tab that died just now.
+      if (!hasRank && !this.#readers.isEmpty) await this.#flushLocks();
+      if (!hasRank && !this.#readers.isEmpty) throw alreadyListening();
+      if (subscription === mine) this.#readers.join(mine);
+      return id;
+    };
+    const perform = (number: number, operation: string, args: readonly unknown[], signal: AbortSignal): unknown => {
+      const named = subscription?.id === args[0] ? subscription : undefined;
+      if (operation === "subscribe") return subscribe(number, args[0]);
+      if (operation === "next") return named && this.#readers.next(named);
+      if (operation === "unsubscribe") return named && unsubscribe();
+      return this.#endpoint.call(operation, args, signal);
+    };
+    const reply: Post = (message) => {
+      if (!isClosed) post(message);
+    };
+    const run = async ({ number, operation, args }: TabMessage & { kind: "call" }): Promise<void> => {
+      if (isClosed || open.has(number)) return;
+      // An aborted call still counts until it has finished here.
+      if (open.size >= IN_FLIGHT_MAX)
+        return reply({ kind: "failure", epoch, number, failure: toCore(tooManyCalls(operation)) });
+      const controller = new AbortController();
+      const { signal } = controller;
+      open.set(number, controller);
+      try {
+        if (operation === "watch") {
+          const stop = this.#endpoint.watch((events) => reply({ kind: "events", epoch, number, events }), args);
+          await whenAborted(signal);
+          stop();
+        } else {
+          const result = await perform(number, operation, args, signal);
+          if (result !== OWNER_ENDED) reply({ kind: "response", epoch, number, result });
+        }
+      } catch (thrown) {
+        reply({ kind: "failure", epoch, number, failure: toCore(thrown) });
+      } finally {
+        open.delete(number);
+      }
+    };
+    return {
+      receive: (message) => {
+        if (message.kind === "abort") open.get(message.number)?.abort();
+        else if (message.kind === "call") void run(message);
+      },
+      close: () => {
+        isClosed = true;
+        for (const controller of open.values()) controller.abort();
+        unsubscribe();
+      },
+    };
+  }
+}

@@ -1,0 +1,330 @@
+/**
+ * Several tabs can open one store, but only one, the *owner*, may run its endpoint. `TabClient` hides that from `Endpoint`: it sends each
+ * call to the owner, and runs the endpoint when this tab becomes the owner.
+ *
+ * Every tab queues for the store's lock, so the platform picks the next owner as soon as the current one closes or crashes. `election.ts`
+ * has the phases and makes the decisions, and this class carries them out. Start at `#visit`.
+ */
+import { type ConclaveError, hasCode } from "../rules/errors.js";
+import type { Log } from "../rules/log/log.js";
+import type { Level } from "../rules/log/logger.js";
+import { abortable, whenAborted } from "../rules/util/abort.js";
+import { Deferred } from "../rules/util/deferred.js";
+import { RestartLimit } from "../rules/util/restart_limit.js";
+import { settlementOf } from "../rules/util/settlement.js";
+import { backoffMs } from "../rules/util/time.js";
+import type { Channel, Host, Peers } from "../hosts/host.js";
+import { locked } from "../hosts/lock.js";
+import { onResume, onSuspend } from "../hosts/browser/page_lifecycle.js";
+import { isPlatform } from "../hosts/select.js";
+import type { ArgumentsOf, LocalEndpoint, Operation, ResultOf } from "../owner/local_endpoint.js";
+import type { Watcher } from "../owner/messages.js";
+import { Ended, storeDeleted } from "./call_errors.js";
+import { Election, type Step } from "./election.js";
+import type { EndpointClient, Subscription } from "./endpoint_client.js";
+import { OwnerLink } from "./owner_link.js";
+import { OwnerSearch } from "./owner_search.js";
+import { Ownership } from "./ownership.js";
+import { Presence, SUSPENDED } from "./presence.js";
+import { parse, withVersion } from "./protocol.js";
+import { RpcClient } from "./rpc_client.js";
+import { SubscriptionSlot } from "./subscription_slot.js";
+import type { Sharing } from "./welcome.js";
+import type { RunningWorker } from "./worker_host.js";
+
+/** The exponential backoff while the storage is full. Each attempt verifies the store again. */
+const FULL_RETRY_MS = { first: 1_000, longest: 30_000 };
+
+/** How a tab joins a store. */
+export interface TabOptions extends Sharing {
+  readonly host: Host;
+  /** The store's name. */
+  readonly store: string;
+  readonly log: Log;
+  /** Whether a full storage only pauses the endpoint. A worker ends, and its page pauses. */
+  readonly waitsForRoom?: boolean;
+  /** Runs the endpoint in this context. Called with the store's lock held. `isTakeover` says that the tab has had an owner before. */
+  readonly run: (signal: AbortSignal, isTakeover: boolean) => Promise<LocalEndpoint>;
+  /** Starts a worker that queues for the lock in place of this context. Gives `undefined` if no worker can run. */
+  readonly startWorker?: ((signal: AbortSignal, isTakeover: boolean) => Promise<RunningWorker | undefined>) | undefined;
+}
+
+export class TabClient implements EndpointClient {
+  readonly #closed = new Deferred<ConclaveError | undefined>();
+  readonly closed = this.#closed.promise;
+  readonly log: Log;
+  readonly #options: TabOptions;
+  /** The platform's locks and channels between the tabs of this store. */
+  readonly #peers: Peers;
+  readonly #storeChannel: Channel;
+  readonly #election: Election;
+  readonly #link = new OwnerLink();
+  readonly #subscription: SubscriptionSlot;
+  /** Runs the *visits*, one at a time. A visit lasts from joining the store until the tab closes, is suspended or restarts. */
+  readonly #presence = new Presence((signal) => this.#visit(signal));
+  readonly #restarts = new RestartLimit();
+  /** How many pauses have followed each other, and when the last one began. */
+  #pauses = { count: 0, at: 0 };
+  readonly #stopWatchingPage: readonly (() => void)[];
+  /** Each visit has its own search. */
+  #search: OwnerSearch | undefined;
+
+  private constructor(options: TabOptions) {
+    const { host, store, log } = options;
+    this.#options = options;
+    this.log = log;
+    this.#election = new Election(options);
+    this.#peers = host.peers(store);
+    this.#storeChannel = this.#peers.channel(undefined, (data) =>
+      this.#take(this.#election.onStoreMessage(parse(data))),
+    );
+    this.#stopWatchingPage = isPlatform(host)
+      ? [onSuspend(() => this.#suspend()), onResume(() => this.#presence.resume())]
+      : [];
+    this.#subscription = new SubscriptionSlot(host, store, log);
+  }
+
+  /** Begins to become the owner, or to connect to it. Calls wait until then. */
+  static join(options: TabOptions): TabClient {
+    const client = new TabClient(options);
+    client.#presence.enter();
+    return client;
+  }
+
+  /**
+   * Resolves when the tab has an owner. If `signal` aborts, releases everything and rejects with the signal's reason.
+   *
+   * @throws {@link ConclaveError}.
+   */
+  async opened(signal: AbortSignal | undefined): Promise<void> {
+    try {
+      await abortable(this.#link.connected, signal);
+    } catch (thrown) {
+      await this.close();
+      throw thrown instanceof Ended ? thrown.errorForOpening() : thrown;
+    }
+  }
+
+  async call<O extends Operation>(operation: O, args: ArgumentsOf<O>, signal?: AbortSignal): Promise<ResultOf<O>> {
+    const result = await this.#link.call(operation, args, signal);
+    if (operation === "acknowledge") this.#subscription.forget(String(args[0]));
+    return result as ResultOf<O>;
+  }
+
+  subscribe(takesOver: boolean): Subscription {
+    return this.#subscription.subscribe(takesOver, () => this.#link.connected);
+  }
+
+  watch(watcher: Watcher, logLevels: readonly Level[] = []): () => void {
+    return this.#link.watch(watcher, logLevels);
+  }
+
+  async close(): Promise<void> {
+    try {
+      await this.#leave();
+    } finally {
+      this.#end(undefined);
+    }
+  }
+
+  /** Looks for the owner and queues for the lock, both at once, until the tab leaves the store. */
+  #visit(signal: AbortSignal): Promise<unknown> {
+    const fail = (failure: unknown): void => {
+      if (!signal.aborted) this.#fail(failure as ConclaveError);
+    };
+    const worker = Promise.resolve(this.#options.startWorker?.(signal, this.#link.wasEverConnected));
+    return Promise.all([this.#attach(worker, signal).catch(fail), this.#queueForLock(worker, signal).catch(fail)]);
+  }
+
+  /** Opens this tab's own channel and looks for the owner. Says goodbye when the signal aborts. */
+  async #attach(starting: Promise<RunningWorker | undefined>, signal: AbortSignal): Promise<void> {
+    const tab = crypto.randomUUID();
+    // Enter before contacting the owner, which would otherwise take this tab for gone.
+    const release = await this.#peers.enter(tab, signal);
+    const search = new OwnerSearch({
+      tab,
+      isShared: this.#options.isShared,
+      storeChannel: this.#storeChannel,
+      ownChannel: this.#peers.channel(tab, (data) => this.#take(this.#election.onOwnerMessage(parse(data)))),
+    });
+    this.#search = search;
+    // Expected: the worker's failure, with which `#queueForLock` ends this client.
+    starting.then((worker) => {
+      // A worker has its own timeout. Until it starts, the store may have no owner.
+      if (worker === undefined) search.startTimer(() => this.#end(locked()));
+    }, nothing);
+    search.sendHello();
+
+    await whenAborted(signal);
+    this.#search = undefined;
+    const epoch = this.#election.attachedEpoch;
+    if (epoch !== undefined) {
+      search.sendToOwner({ kind: "bye", epoch });
+      this.#disconnect();
+    }
+    search.close();
+    release();
+  }
+
+  /** Waits for the store's lock, then runs the endpoint. */
+  async #queueForLock(starting: Promise<RunningWorker | undefined>, signal: AbortSignal): Promise<void> {
+    const worker = await starting;
+    // Queue only when the worker has died. A failing worker frees the lock too, and taking over would hide its failure.
+    if (worker !== undefined) {
+      await abortable(worker.ended, signal).catch(async (thrown: unknown) => {
+        await worker.close();
+        throw thrown;
+      });
+      void worker.close();
+    }
+    const release = await this.#peers.own(signal, () => this.#disconnect());
+    try {
+      await this.#runAsOwner(signal);
+    } finally {
+      this.#election.lockReleased();
+      this.#disconnect();
+      release();
+    }
+  }
+
+  async #runAsOwner(signal: AbortSignal): Promise<void> {
+    const epoch = crypto.randomUUID();
+    this.#search?.stopTimer();
+    this.#disconnect();
+    this.#election.lockAcquired(epoch);
+    this.#take(this.#election.announce("opening"));
+    this.#peers.onFault?.(signal, (reason) => this.#restart(reason));
+    if (this.#link.wasEverConnected && this.#peers.onFault) await requireStore(this.#options);
+    const endpoint = await this.#options.run(signal, this.#link.wasEverConnected);
+    // The tab left while the endpoint was still opening.
+    if (signal.aborted) return endpoint.close();
+
+    this.#restarts.started(Date.now());
+    const ownership = new Ownership(endpoint, epoch, this.#peers, this.#options);
+    this.#election.endpointOpened(ownership);
+    this.#link.connect(ownership.acceptSelf(), "owner");
+    this.#take(this.#election.announce("open"));
+
+    const failure = await ownership.ended(() => this.#stopServing());
+    // A suspension interrupts the endpoint's writes. That failure is not the store's.
+    if (!signal.aborted) this.#fail(failure);
+    else if (failure !== undefined && signal.reason !== SUSPENDED) this.#end(failure);
+  }
+
+  #take(steps: readonly Step[]): void {
+    for (const step of steps) {
+      switch (step.kind) {
+        case "broadcast":
+          this.#storeChannel.postMessage(withVersion(step.message));
+          break;
+        case "accept":
+          step.ownership.accept(step.tab);
+          break;
+        case "stop-timer":
+          this.#search?.stopTimer();
+          break;
+        case "send-hello":
+          this.#search?.sendHello();
+          break;
+        case "connect":
+          this.#link.connect(new RpcClient(step.epoch, (message) => this.#search?.sendToOwner(message)), "attached");
+          break;
+        case "disconnect":
+          this.#link.disconnect();
+          break;
+        case "receive":
+          this.#link.receive(step.message);
+          break;
+        case "resign":
+          void settlementOf(this.#leave()).then(() => this.#end(step.failure));
+          break;
+        case "end":
+          this.#end(step.failure);
+          break;
+      }
+    }
+  }
+
+  /**
+   * After a fault of the database that may pass, the owner leaves as if it had crashed, and queues again. The calls wait meanwhile, and
+   * none sees the fault. Returns false, and does nothing, if that has happened too often.
+   */
+  #restart(reason: string): boolean {
+    const delayMs = this.#restarts.failed(Date.now());
+    if (delayMs === undefined) return false;
+    this.log.warn("reopening the store", { reason });
+    this.#suspend();
+    this.#presence.resumeAfter(delayMs);
+    return true;
+  }
+
+  /**
+   * The engine has stopped. If the storage is full, the tab leaves the store and tries again later, for as long as it is open: the person
+   * can make room at any time, and no event reports that.
+   */
+  #fail(failure: ConclaveError | undefined): void {
+    if (!(this.#options.waitsForRoom && this.#link.wasEverConnected && hasCode(failure, "quota-exceeded")))
+      return this.#end(failure);
+    const at = performance.now();
+    const count = at - this.#pauses.at < 4 * FULL_RETRY_MS.longest ? this.#pauses.count + 1 : 1;
+    this.#pauses = { count, at };
+    const delayMs = backoffMs(FULL_RETRY_MS, count);
+    this.#suspend();
+    this.#link.pause(new Ended(failure, true), delayMs);
+    this.#presence.resumeAfter(delayMs);
+  }
+
+  /** Leaves the store. The locks, the worker and the database are released in the same event; see `page_lifecycle.ts`. */
+  #suspend(): void {
+    this.#disconnect();
+    // Expected: a failure to close, which `Ownership.ended` also reports.
+    this.#leave(SUSPENDED).catch(nothing);
+    // The endpoint may finish closing only after the page has resumed. It must not speak as the owner then.
+    this.#election.lockReleased();
+  }
+
+  /** Leaves the store and its owner. Resolves when this tab has released its locks. */
+  async #leave(reason?: typeof SUSPENDED): Promise<void> {
+    this.#presence.leave(reason);
+    const { ownership } = this.#election;
+    if (ownership === undefined) return void (await this.#presence.left);
+    this.#stopServing();
+    try {
+      await ownership.closeEndpoint();
+    } finally {
+      await this.#presence.left;
+    }
+  }
+
+  /** Closes all sessions, and announces that the tabs must wait for the next owner. */
+  #stopServing(): void {
+    const { ownership } = this.#election;
+    this.#election.stoppedServing();
+    ownership?.closeSessions();
+    this.#take(this.#election.announce("leaving"));
+  }
+
+  #disconnect(): void {
+    this.#election.detached();
+    this.#link.disconnect();
+  }
+
+  #end(failure: ConclaveError | undefined): void {
+    if (!this.#election.end()) return;
+    this.#presence.leave();
+    this.#storeChannel.close();
+    this.#link.end(new Ended(failure));
+    for (const stop of this.#stopWatchingPage) stop();
+    this.#subscription.close();
+    this.#closed.resolve(failure);
+  }
+}
+
+function nothing(): void {}
+
+/** A browser also closes a database when it clears the site's data. Opening then would put a new agent behind the old endpoint. */
+async function requireStore({ host, store }: TabOptions): Promise<void> {
+  const database = await host.existing(store);
+  if (database === undefined) throw storeDeleted();
+  database.close();
+}

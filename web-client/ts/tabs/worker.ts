@@ -1,0 +1,90 @@
+/**
+ * The engine's work would block a page, so it runs in a worker. This is the code in that worker: it runs an endpoint for each page that
+ * posts to it. `tabs/worker_host.ts` is the page's side.
+ */
+import { Log } from "../rules/log/log.js";
+import { remoteLogger } from "../rules/log/logger.js";
+import { toCore } from "../wasm/core_errors.js";
+import { browser } from "../hosts/browser/browser.js";
+import { requireKeyStorage } from "../hosts/keys/seed_vault.js";
+import type { OpeningListener } from "../owner/early_reads.js";
+import { answerAt } from "./early_port.js";
+import { tabOptions } from "./tab_options.js";
+import { acquireLock, onReleased, workerLockName } from "../hosts/lock.js";
+import { TabClient } from "./tab_client.js";
+import type { TokenAnswer, WorkerMessage, WorkerStart } from "./worker_host.js";
+import { Connection } from "../backend/transport/connection.js";
+
+const isSharedWorker = "onconnect" in globalThis;
+
+/** Opens a `TabClient` for a page, until the page closes it or dies. */
+async function serve(port: MessagePort, { settings, credential, http, logLevels, page }: WorkerStart): Promise<void> {
+  const ending = new AbortController();
+  const post = (message: WorkerMessage): void => port.postMessage(message);
+  const log = new Log(remoteLogger(logLevels, post), settings.user ?? settings.name);
+  let resolveToken: (answer: Promise<string>) => void = () => undefined;
+  port.onmessage = ({ data }: MessageEvent<"close" | TokenAnswer>) => {
+    if (data === "close") ending.abort();
+    else resolveToken("token" in data ? Promise.resolve(data.token) : Promise.reject(new Error(data.failure)));
+  };
+  // One resolver is enough: the connection requests only one token at a time.
+  const requestToken = (): Promise<string> => {
+    post({ kind: "credential" });
+    return new Promise((resolve) => {
+      resolveToken = resolve;
+    });
+  };
+  const onOpening: OpeningListener = (progress) => {
+    if (progress.phase !== "readable") return post({ kind: "opening", progress });
+    const { read, ...offer } = progress;
+    const { port1: own, port2: theirs } = new MessageChannel();
+    answerAt(own, read);
+    ending.signal.addEventListener("abort", () => own.close());
+    port.postMessage({ kind: "readable", offer, port: theirs } satisfies WorkerMessage, [theirs]);
+  };
+  onReleased(page, ending.signal, () => ending.abort());
+  // The page waits for this lock to detect that the worker is gone.
+  await acquireLock(workerLockName(page), ending.signal).then(
+    (release) => ending.signal.addEventListener("abort", release),
+    // Expected: `store-unavailable` without Web Locks, which the opening below reports.
+    () => undefined,
+  );
+  post({ kind: "started" });
+  try {
+    // Find out now, and not only when this worker takes over from another tab.
+    if (isSharedWorker) await requireKeyStorage();
+    const connection = new Connection(settings.url, credential === null ? requestToken : credential, http).withLog(log);
+    if (settings.user !== undefined) connection.treatAsLogin();
+    const client = TabClient.join(tabOptions(browser, settings, connection, onOpening));
+    await client.opened(ending.signal);
+    const leave = (): void => void client.close().catch(log.onFailure("closing"));
+    ending.signal.addEventListener("abort", leave);
+    if (ending.signal.aborted) leave();
+    post({ kind: "ready" });
+    const failure = await client.closed;
+    if (failure !== undefined) post({ kind: "failed", failure: toCore(failure) });
+  } catch (thrown) {
+    if (!ending.signal.aborted) post({ kind: "failed", failure: toCore(thrown) });
+  }
+  post({ kind: "closed" });
+}
+
+/** Serves this package's messages. Ignores others, which a page may send to its own worker. */
+function listen(target: EventTarget): void {
+  target.addEventListener("message", (event) => {
+    const { data, ports } = event as MessageEvent<{ conclave?: WorkerStart } | null>;
+    if (data?.conclave !== undefined && ports[0] !== undefined) void serve(ports[0], data.conclave);
+  });
+}
+
+if (isSharedWorker) {
+  globalThis.addEventListener("connect", (event) => {
+    const [port] = (event as MessageEvent).ports;
+    if (port === undefined) return;
+    listen(port);
+    port.start();
+  });
+} else if (!("document" in globalThis) && typeof addEventListener === "function") {
+  // Only in a worker: a page would accept messages from any window, and Node has no sender.
+  listen(globalThis);
+}

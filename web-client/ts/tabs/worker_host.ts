@@ -1,0 +1,196 @@
+/**
+ * The engine's work would block a page. So this starts a worker that queues for the store's lock on the page's behalf. Whoever gets that
+ * lock runs the engine, and the page sends its calls there like any other tab. `../worker.ts` is the worker's side.
+ */
+import type { Log } from "../rules/log/log.js";
+import type { Level, LogRecord } from "../rules/log/logger.js";
+import { fromCore } from "../wasm/core_errors.js";
+import { ConclaveError } from "../rules/errors.js";
+import type { EarlyOffer, OpeningListener } from "../owner/early_reads.js";
+import type { EndpointSettings } from "../owner/local_endpoint.js";
+import { checkToken, type Credential } from "../backend/transport/credential.js";
+import type { HttpSettings } from "../backend/transport/http_options.js";
+import type { OpeningProgress } from "../rules/types.js";
+import { abortable } from "../rules/util/abort.js";
+import { Deferred } from "../rules/util/deferred.js";
+import { describeError } from "../rules/util/foreign_error.js";
+import { isError } from "../rules/util/kinds.js";
+import { acquireLock, onReleased, workerLockName } from "../hosts/lock.js";
+import { onSuspend } from "../hosts/browser/page_lifecycle.js";
+import { askAt } from "./early_port.js";
+
+/** A worker that the app keeps, or a function that starts one for this endpoint. Only the second kind is ever terminated. */
+export type WorkerChoice = Worker | SharedWorker | (() => Worker | SharedWorker);
+
+/**
+ * How long a page waits for its worker's first message, including the time to load the script. This also ends the wait if a shared
+ * worker's script is missing and Chromium fires no `error`, as it does a few times in a thousand.
+ */
+const WORKER_WAIT_MS = 30_000;
+
+/** How long a page waits for its worker to release the store before terminating it. */
+const CLOSE_WAIT_MS = 5_000;
+
+/** The message that a page sends to its worker, together with a port for the replies. */
+export interface WorkerStart {
+  readonly settings: EndpointSettings;
+  /** A bearer token, or `null` if the worker must ask the page for one. */
+  readonly credential: string | null | undefined;
+  readonly http: HttpSettings;
+  /** The levels that the page's logger wants. */
+  readonly logLevels: readonly Level[];
+  /** The lock that the page holds while it lives. */
+  readonly page: string;
+}
+
+/** A message from a worker to its page. */
+export type WorkerMessage =
+  | { readonly kind: "started" | "ready" | "closed" }
+  | { readonly kind: "failed"; readonly failure: object }
+  | { readonly kind: "opening"; readonly progress: OpeningProgress }
+  | { readonly kind: "readable"; readonly offer: Omit<EarlyOffer, "read">; readonly port: MessagePort }
+  | { readonly kind: "credential" }
+  | LogRecord;
+
+/** The page's answer to a worker that asks for a token. */
+export type TokenAnswer = { readonly token: string } | { readonly failure: string };
+
+/** A worker that runs the endpoint for this page. */
+export interface RunningWorker {
+  /** Resolves if the worker dies. Rejects if the endpoint in the worker fails. */
+  readonly ended: Promise<void>;
+  /** Asks the worker to release the store. */
+  close(): Promise<void>;
+}
+
+const failedEarly = new WeakSet<Worker | SharedWorker>();
+
+/** Notes an error of the caller's own worker, whose script may fail to load before {@link runInWorker} listens to it. */
+export function watchEarly(choice: WorkerChoice): void {
+  if (typeof choice !== "function") choice.addEventListener("error", noteLoadFailure);
+}
+
+function noteLoadFailure(this: Worker | SharedWorker, event: Event): void {
+  // An `ErrorEvent` comes from a script that is running.
+  if (!("message" in event)) failedEarly.add(this);
+}
+
+/**
+ * Starts the endpoint in a worker. Resolves when the worker has opened its `TabClient`.
+ * The worker loads its script while `getSettings` runs, which may wait for the wasm module.
+ * If `signal` aborts, waits a limited time for the worker to release the store, then rejects with the
+ * signal's reason.
+ *
+ * @throws {@link ConclaveError}; `module-unavailable` if the worker cannot start, does not respond or
+ * dies.
+ */
+export async function runInWorker(
+  choice: WorkerChoice,
+  getSettings: () => Promise<EndpointSettings>,
+  credential: Credential | undefined,
+  http: HttpSettings,
+  onOpening: OpeningListener,
+  log: Log,
+  signal: AbortSignal,
+): Promise<RunningWorker> {
+  const page = `conclave-page/${crypto.randomUUID()}`;
+  const release = await acquireLock(page, signal);
+  let worker: Worker | SharedWorker;
+  let script: Worker | MessagePort;
+  try {
+    worker = typeof choice === "function" ? choice() : choice;
+    script = "port" in worker ? worker.port : worker;
+  } catch (cause) {
+    // The script is of another origin, or the page's policy forbids it.
+    release();
+    throw workerUnavailable("can not be started", cause);
+  }
+  const { port1: port, port2: theirs } = new MessageChannel();
+  const { promise: failed, reject: fail } = new Deferred<never>();
+  const ready = new Deferred();
+  const closed = new Deferred();
+  let hasStarted = false;
+  let startTimer: ReturnType<typeof setTimeout> | undefined;
+  const opening = new AbortController();
+  port.onmessage = async ({ data }: MessageEvent<WorkerMessage>) => {
+    if (!hasStarted) {
+      hasStarted = true;
+      clearTimeout(startTimer);
+      // From here on, the release of this lock is the only sign that the worker has died.
+      onReleased(workerLockName(page), opening.signal, () => fail(workerUnavailable("has ended")));
+    }
+    if (data.kind === "ready") ready.resolve();
+    else if (data.kind === "closed") closed.resolve();
+    else if (data.kind === "opening") onOpening(data.progress);
+    else if (data.kind === "readable") onOpening({ ...data.offer, read: askAt(data.port) });
+    else if (data.kind === "log") log.forward(data);
+    else if (data.kind === "failed") fail(fromCore(data.failure));
+    else if (data.kind === "credential" && typeof credential === "function") {
+      const answer: TokenAnswer = await Promise.resolve()
+        .then(credential)
+        .then(checkToken)
+        .then(
+          (token) => ({ token }),
+          (cause: unknown) => ({ failure: describeError(cause) }),
+        );
+      port.postMessage(answer);
+    }
+  };
+  if (failedEarly.has(worker)) fail(workerUnavailable("can not be loaded"));
+  worker.addEventListener("error", () => {
+    // Errors after the start are not load failures, so ignore them.
+    if (!hasStarted) fail(workerUnavailable("can not be loaded"));
+  });
+  const discard = (): void => {
+    stopWatchingPage();
+    closed.resolve();
+    port.close();
+    if (typeof choice === "function" && "terminate" in worker) worker.terminate();
+    release();
+  };
+  // A dedicated worker is suspended with its page, and would keep the store. Any other worker sees that the page's lock is free.
+  const stopWatchingPage = onSuspend(discard);
+  const close = async (): Promise<void> => {
+    port.postMessage("close");
+    const wait = setTimeout(closed.resolve, CLOSE_WAIT_MS);
+    await closed.promise;
+    clearTimeout(wait);
+    discard();
+  };
+  try {
+    const settings = await abortable(Promise.race([getSettings(), failed]), signal);
+    const start: WorkerStart = {
+      settings,
+      credential: typeof credential === "function" ? null : credential,
+      http,
+      logLevels: log.levels,
+      page,
+    };
+    // Not earlier: a slow download of the module is not the worker's fault.
+    startTimer = setTimeout(
+      () => fail(workerUnavailable(`said nothing for ${WORKER_WAIT_MS / 1000} s`)),
+      WORKER_WAIT_MS,
+    );
+    if ("port" in worker) worker.port.start();
+    script.postMessage({ conclave: start }, [theirs]);
+    await abortable(Promise.race([ready.promise, failed]), signal);
+  } catch (thrown) {
+    // Wait only for an aborted worker that has started, because it may hold the store's lock.
+    if (!signal.aborted || !hasStarted) closed.resolve();
+    await close();
+    throw isError(thrown) && thrown.name === "DataCloneError"
+      ? new ConclaveError("invalid-options", "`wasm` can not be handed to a worker in this form", { cause: thrown })
+      : thrown;
+  } finally {
+    clearTimeout(startTimer);
+    opening.abort();
+  }
+  const ended = new Deferred();
+  failed.catch(ended.reject);
+  onReleased(workerLockName(page), signal, ended.resolve);
+  return { ended: ended.promise, close };
+}
+
+function workerUnavailable(what: string, cause?: unknown): ConclaveError {
+  return new ConclaveError("module-unavailable", `the worker's script ${what}`, { retryable: true, cause });
+}

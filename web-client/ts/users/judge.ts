@@ -1,0 +1,73 @@
+/**
+ * A retired device can still sign posts, so every reader must check who speaks. The `Judge` finds a post's user, and whether its device is
+ * retired, suspended or not accepted yet. Otherwise the post *counts*. The pure function `judge` decides from these facts.
+ *
+ * A stored high-water mark for each author and conversation keeps posts valid that were checked before their device was retired.
+ */
+import type { Endpoint } from "../endpoint/index.js";
+import { looksLikeDevice } from "../rules/addresses.js";
+import type { Address, AgentAddress } from "../rules/types.js";
+import { LIST_AGE_MS_MAX } from "../rules/users/device_list.js";
+import { toBase64url } from "../rules/util/base64url.js";
+import { type Directory, ErasedUser, isLookupFailure } from "./directory.js";
+import { type Author, checkOf, judge, type JudgedPost, type Judgement } from "./rules/judgement.js";
+
+export class Judge {
+  readonly #endpoint: Endpoint;
+  readonly #directory: Directory;
+
+  constructor(endpoint: Endpoint, directory: Directory) {
+    this.#endpoint = endpoint;
+    this.#directory = directory;
+  }
+
+  /** See `judgePost`. */
+  async check(conversation: Address, post: JudgedPost, maxAgeMs = LIST_AGE_MS_MAX): Promise<Judgement> {
+    return judge(post, await this.#authorOf(conversation, post, maxAgeMs));
+  }
+
+  /** Looks the author up. The high-water mark is a position in the history, because a thief could backdate a post's time. */
+  async #authorOf(conversation: Address, { author: agent, position }: JudgedPost, maxAgeMs: number): Promise<Author> {
+    const endpoint = this.#endpoint;
+    if (agent === endpoint.address) return { kind: "cleared", user: endpoint.user };
+    if (!looksLikeDevice(agent)) return { kind: "program" };
+    const directory = this.#directory;
+    const { values } = endpoint;
+    const key = await countedKey(conversation, agent);
+    try {
+      const user = await directory.userOf(agent);
+      if (user === undefined) return { kind: "program" };
+      if (position !== undefined && position <= ((await values.get<number>(key)) ?? -1))
+        return { kind: "cleared", user };
+      const { devices, isFresh } = await directory.devices(user, maxAgeMs, agent);
+      const author: Author = { kind: "device", user, device: devices.find((device) => device.agent === agent) };
+      if (isFresh && position !== undefined && checkOf(author) === "ok")
+        await values.update<number>(key, (last = -1) => Math.max(last, position));
+      return author;
+    } catch (thrown) {
+      if (!isLookupFailure(thrown)) throw thrown;
+      // After a restore, the Registry may no longer know a device that it has listed as retired.
+      const device = await directory.findRetired(agent);
+      if (device !== undefined) return { kind: "device", user: device.user, device };
+      if (thrown instanceof ErasedUser) return { kind: "erased" };
+      if (maxAgeMs === 0) throw thrown;
+      return { kind: "unknown", asks: directory.asks };
+    }
+  }
+}
+
+const countedPrefix = (author: AgentAddress): string => `users/counted/${author}/`;
+
+/** Deletes which of an author's posts have counted. */
+export async function forgetCounted({ values }: Endpoint, author: AgentAddress): Promise<void> {
+  for (const [key] of await values.list(countedPrefix(author))) await values.delete(key);
+}
+
+/**
+ * The key in `Endpoint.values` of the high-water mark: the position of an author's last post that was seen to count. A group's address is
+ * too long for a key.
+ */
+async function countedKey(conversation: Address, author: AgentAddress): Promise<string> {
+  const hash = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(conversation));
+  return countedPrefix(author) + toBase64url(new Uint8Array(hash, 0, 16));
+}

@@ -1,0 +1,43 @@
+/**
+ * An error loses its class and its code when it crosses from the wasm module, or between tabs. This converts errors to plain objects
+ * and back.
+ */
+import { ConclaveError, type ErrorCode } from "../rules/errors.js";
+import { describeError } from "../rules/util/foreign_error.js";
+import { isError } from "../rules/util/kinds.js";
+
+/** An error as the wasm module serializes it. */
+interface CoreFailure {
+  readonly code: ErrorCode;
+  readonly message: string;
+  readonly retryable: boolean;
+  readonly cause?: unknown;
+}
+
+/** Serializes an error. The inverse of {@link fromCore}. */
+export function toCore(failure: unknown): object {
+  if (!(failure instanceof ConclaveError)) return isError(failure) ? failure : new Error(describeError(failure));
+  const { code, message, retryable, cause } = failure;
+  return { code, message, retryable, ...(cause === undefined ? {} : { cause: toCore(cause) }) };
+}
+
+function isCoreFailure(value: unknown): value is CoreFailure {
+  if (typeof value !== "object" || value === null || isError(value)) return false;
+  const { code, message, retryable } = value as Partial<Record<keyof CoreFailure, unknown>>;
+  return typeof code === "string" && typeof message === "string" && typeof retryable === "boolean";
+}
+
+/**
+ * Converts a failure of the wasm module to a typed error. Any other value is returned unchanged: it is an abort reason,
+ * or a bug that must not look like an expected failure.
+ */
+export function fromCore(thrown: unknown): unknown {
+  if (!isCoreFailure(thrown)) return thrown;
+  const { code, message, retryable, cause } = thrown;
+  return new ConclaveError(code, message, { retryable, cause: fromCore(cause) });
+}
+
+/** Throws the result of {@link fromCore}. For the `catch` of a promise from the wasm module. */
+export function throwFromCore(thrown: unknown): never {
+  throw fromCore(thrown);
+}
