@@ -75,7 +75,6 @@ test("every public function that takes options refuses unknown ones, before it d
   const checked = [];
   for (const [file, ...holders] of [
     ["endpoint/endpoint.d.ts", Endpoint, Endpoint.prototype],
-    ["endpoint/endpoint_base.d.ts", Object.getPrototypeOf(Endpoint.prototype)],
     ["backend/backend.d.ts", Backend, Backend.prototype],
     ["evidence/verify.d.ts", await import(new URL("verify.js", DIST))],
     ...["address_with", "conversations", "devices", "retire_device", "serve"].map((name) => [`app/${name}.d.ts`, app]),

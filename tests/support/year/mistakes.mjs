@@ -13,7 +13,7 @@ const ROOT = new URL("../../../", import.meta.url);
  */
 export const MISTAKES = {
   "full-values-refuse-a-lookup": {
-    file: "web-client/ts/endpoint/endpoint_base.ts",
+    file: "web-client/ts/endpoint/endpoint.ts",
     right: "valuesOf(client, true)",
     wrong: "valuesOf(client)",
     foundBy: "a message is answered",
