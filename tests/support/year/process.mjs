@@ -1,7 +1,8 @@
 // @ts-nocheck
 // One process or tab of an agent: a real `Endpoint`, for which this class is the `EndpointClient`.
 
-import { Clock, Endpoint } from "../../../web-client/ts/endpoint/index.ts";
+import { Endpoint } from "../../../web-client/ts/endpoint/endpoint.ts";
+import { Clock } from "../../../web-client/ts/time/clock.ts";
 import { BEGIN } from "../../../web-client/ts/owner/live_state.ts";
 import { ConclaveError } from "../../../web-client/ts/rules/errors.ts";
 import { Log } from "../../../web-client/ts/rules/log/log.ts";

@@ -2,7 +2,7 @@
  * A handler may run again after a crash, and nobody may then get a second reply, or a different one. So a reply has the message's hash as
  * its idempotency key. Start at `Replier.send`.
  */
-import type { Endpoint } from "../endpoint/index.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
 import { withContext } from "../rules/content/context.js";
 import { readContext } from "../rules/content/read.js";
 import { ConclaveError, hasCode } from "../rules/errors.js";

@@ -6,7 +6,7 @@
  * So delivery is at least once (the conversation specification, "Pending runtime delivery"). A `FairScheduler` chooses which step
  * runs next. A message that may not be handled yet is *held*: it stays unacknowledged, and is checked again later.
  */
-import type { Endpoint } from "../endpoint/index.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
 import { isUser, looksLikeDevice } from "../rules/addresses.js";
 import { hasCode } from "../rules/errors.js";
 import { errorFields, type Fields } from "../rules/log/line.js";

@@ -1,5 +1,5 @@
 /** An app knows users, and a conversation's address names devices. The public function `addressWith` chooses a device for each user. */
-import type { Endpoint } from "../endpoint/index.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
 import { isUser, partyOf, userIdOf } from "../rules/addresses.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { GroupAddress, Party, UserAddress } from "../rules/types.js";

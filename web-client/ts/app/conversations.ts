@@ -2,7 +2,7 @@
  * A chat page needs more than posts: rows with statuses, an unread count and pages. A *view* has these for one certified conversation.
  * It stays current in every tab, and needs no framework. The public functions `conversation` and `conversations` return views and their list.
  */
-import type { Endpoint } from "../endpoint/index.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
 import { invalidOptions } from "../rules/errors.js";
 import type { Address } from "../rules/types.js";
 import { optionCheck } from "../rules/util/options.js";

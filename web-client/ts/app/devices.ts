@@ -4,7 +4,7 @@
  *
  * Every function throws {@link ConclaveError}, the signal's reason, or the errors of `Endpoint.values`.
  */
-import type { Endpoint } from "../endpoint/index.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
 import { isAgent, userIdOf } from "../rules/addresses.js";
 import { ConclaveError, invalidOptions } from "../rules/errors.js";
 import type { Address, AgentAddress, UserAddress } from "../rules/types.js";

@@ -5,7 +5,8 @@
  * A push carries no content. So the handler first shows a generic notification, the *plain* one. It then opens the endpoint, fetches
  * the new posts, and replaces that notification by one for each post.
  */
-import { openExisting, type OpenOptions } from "../endpoint/index.js";
+import { openExisting } from "../endpoint/open_in.js";
+import type { OpenOptions } from "../endpoint/opening/open_options.js";
 import { markHidden } from "../rules/content/hidden.js";
 import { contentText } from "../rules/content/text.js";
 import { ConclaveError } from "../rules/errors.js";

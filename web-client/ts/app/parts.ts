@@ -3,7 +3,7 @@
  * objects above the `Endpoint`, such as the inbox's reader and the cache of users' devices. It passes each what it needs, and starts them.
  * Only public functions call `partsOf`.
  */
-import type { Endpoint } from "../endpoint/index.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
 import { invalidOptions } from "../rules/errors.js";
 import { Catalog } from "../conversations/catalog.js";
 import { Changes } from "../conversations/changes.js";

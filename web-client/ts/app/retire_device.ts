@@ -1,5 +1,5 @@
 /** A person signs out, or has lost a device. The public function `retireDevice` ends that device at the Registry. */
-import type { Endpoint } from "../endpoint/index.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
 import { looksLikeDevice } from "../rules/addresses.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { AgentAddress } from "../rules/types.js";

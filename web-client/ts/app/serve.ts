@@ -2,7 +2,7 @@
  * An agent's author should write only what to answer. The public function `serve` runs that handler for each incoming message. It validates
  * the options, and `server.ts` has the loop.
  */
-import type { Endpoint } from "../endpoint/index.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
 import { invalidOptions } from "../rules/errors.js";
 import { optionCheck } from "../rules/util/options.js";
 import { partsOf } from "./parts.js";

@@ -2,7 +2,7 @@
  * A sign-out *retires* this device: it ends it for good. The deployment serves no call of a retired device, so a post that has not left by
  * then is lost. The sign-out therefore waits here first.
  */
-import type { Endpoint } from "../endpoint/index.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { Address, AgentAddress } from "../rules/types.js";
 import { abortable } from "../rules/util/abort.js";

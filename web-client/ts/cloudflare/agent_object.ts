@@ -10,15 +10,11 @@ import { DurableObject } from "cloudflare:workers";
 import { hasCode, invalidOptions } from "../rules/errors.js";
 import { errorFields, type Fields } from "../rules/log/line.js";
 import wasm from "../conclave_web_client_bg.wasm";
-import {
-  createLog,
-  type DeploymentOptions,
-  type Endpoint,
-  type EndpointOptions,
-  openInObject,
-  type OpenOptions,
-  sleepOrThrow,
-} from "../endpoint/index.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
+import { createLog } from "../endpoint/log.js";
+import { openInObject } from "../endpoint/open_in.js";
+import type { DeploymentOptions, EndpointOptions, OpenOptions } from "../endpoint/opening/open_options.js";
+import { sleepOrThrow } from "../time/timer.js";
 import type { AgentAddress, Message } from "../rules/types.js";
 import { isUrl } from "../rules/util/kinds.js";
 import { partsOf } from "../app/parts.js";

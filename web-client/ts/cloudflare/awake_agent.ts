@@ -5,14 +5,11 @@
  * A `Server` handles the messages. After an idle timeout the agent closes the endpoint, and tells the `Schedule` when to open it again.
  * Each opening has a new instance.
  */
-import {
-  sleepOrThrow,
-  type Endpoint,
-  type ObjectStorage,
-  type ConversationCache,
-  startTimer,
-  type WebhookTarget,
-} from "../endpoint/index.js";
+import type { ConversationCache } from "../endpoint/conversation_cache.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
+import type { WebhookTarget } from "../endpoint/push/targets.js";
+import type { ObjectStorage } from "../hosts/durable_object/storage.js";
+import { sleepOrThrow, startTimer } from "../time/timer.js";
 import { hasCode } from "../rules/errors.js";
 import { errorFields, type Fields } from "../rules/log/line.js";
 import type { Message } from "../rules/types.js";

@@ -5,7 +5,7 @@
  * A stored counter is incremented before the handler runs, and deleted when it returns or throws. So it counts only crashes and
  * hangs. After a few, the message is retried with exponential backoff.
  */
-import type { ObjectStorage } from "../endpoint/index.js";
+import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import { backoffMs, DAY_MS } from "../rules/util/time.js";
 
 /** One row for each message whose latest call has not ended. */

@@ -5,7 +5,7 @@
  * `conclave operate erase-user` retires her devices, and then calls `eraseUser` until it is done. A call has limited CPU time, so it erases
  * only a part. Every step is safe to repeat.
  */
-import type { ObjectStorage } from "../endpoint/index.js";
+import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import { hasCode } from "../rules/errors.js";
 import type { AgentAddress } from "../rules/types.js";
 import type { ClientParts } from "../app/parts.js";

@@ -2,7 +2,7 @@
  * The backend's health check cannot see an agent's object. After a restore the backend may serve, while the agent cannot open or nobody
  * can find it. This file checks the agent, for the operator's commands.
  */
-import type { Endpoint } from "../endpoint/index.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
 import { ConclaveError, type ErrorCode } from "../rules/errors.js";
 
 const LOOKUP_LIMIT = {

@@ -5,7 +5,8 @@
  * So the object stores which agent it runs and which it has run, and deletes the former stores. The rules are in
  * `cloudflare/rules/succession.ts`.
  */
-import { type ObjectStorage, shrinkStore } from "../endpoint/index.js";
+import { shrinkStore } from "../hosts/durable_object/host.js";
+import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import {
   deletionDueAt,
   type Lineage,

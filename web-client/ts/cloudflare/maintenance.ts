@@ -5,7 +5,8 @@
  * An alarm has limited CPU time, so each job runs in time slices, and stores a cursor after each. `cloudflare/rules/maintenance.ts`
  * decides which slice is due.
  */
-import type { ObjectStorage, ConversationCache } from "../endpoint/index.js";
+import type { ConversationCache } from "../endpoint/conversation_cache.js";
+import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import {
   afterSlice,
   beforeSlice,

@@ -4,7 +4,7 @@
  *
  * The route must not be usable from a browser, which would add the visitor's cookies by itself.
  */
-import { createLog } from "../endpoint/index.js";
+import { createLog } from "../endpoint/log.js";
 import { ConclaveError, type ErrorCode } from "../rules/errors.js";
 import { errorFields } from "../rules/log/line.js";
 import { readBody } from "../rules/util/read_body.js";

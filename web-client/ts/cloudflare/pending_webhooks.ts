@@ -2,7 +2,8 @@
  * A webhook must be answered at once, and opening the endpoint takes long. So the object stores each webhook, which says that a topic has
  * a new envelope, in this durable buffer. When the endpoint is open, `flush` tells the conversation cache which topics to read.
  */
-import type { ObjectStorage, ConversationCache } from "../endpoint/index.js";
+import type { ConversationCache } from "../endpoint/conversation_cache.js";
+import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import { hasCode } from "../rules/errors.js";
 import type { Pushed } from "./webhook.js";
 

@@ -4,7 +4,7 @@
  *
  * The usage is stored, so it survives a sleep or a reset. `cloudflare/rules/reply_budget.ts` has the limits and the arithmetic.
  */
-import type { ObjectStorage } from "../endpoint/index.js";
+import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import type { Content } from "../rules/types.js";
 import { charged, type DailyUsage, usedUpBudget } from "./rules/reply_budget.js";
 

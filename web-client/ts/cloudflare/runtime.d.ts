@@ -6,7 +6,7 @@ declare module "cloudflare:workers" {
     protected ctx: {
       readonly id: { readonly name?: string; toString(): string };
       readonly exports?: object;
-      readonly storage: import("../endpoint/index.js").ObjectStorage;
+      readonly storage: import("../hosts/durable_object/storage.js").ObjectStorage;
     };
     protected env: Env;
   }

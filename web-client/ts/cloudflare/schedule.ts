@@ -11,7 +11,7 @@
  * | has closed | when a conversation or maintenance is due; that is within a day |
  * | has closed or failed, and is at rest | none, until the app starts it again |
  */
-import type { ObjectStorage } from "../endpoint/index.js";
+import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import { backoffMs, DAY_MS, HOUR_MS } from "../rules/util/time.js";
 
 const KEY = "conclave.schedule";

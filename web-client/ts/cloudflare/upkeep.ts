@@ -3,7 +3,8 @@
  * app replaced it by a new one, its *successor*. `rules/succession.ts` says when. The job also warns the app that the object is filling up,
  * while there is still room.
  */
-import type { Clock, ObjectStorage } from "../endpoint/index.js";
+import type { ObjectStorage } from "../hosts/durable_object/storage.js";
+import type { Clock } from "../time/clock.js";
 import { fillingUp, reportDueAt } from "../rules/object/capacity.js";
 import { HOUR_MS } from "../rules/util/time.js";
 import { StoredLineage } from "./lineage.js";

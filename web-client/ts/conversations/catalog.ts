@@ -2,7 +2,7 @@
  * Every *view*, the object that shows one conversation in a page, needs to know the endpoint's conversations, invitations and blocks. They
  * change seldom, and each read returns them all, so this file caches them.
  */
-import type { Endpoint } from "../endpoint/index.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
 import type { EndpointEvent } from "../rules/events.js";
 import type { Address, AgentAddress, Invitation } from "../rules/types.js";
 import { CoalescingTask } from "../rules/util/coalescing_task.js";

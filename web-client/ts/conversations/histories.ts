@@ -2,7 +2,7 @@
  * A post causes several events, and each makes both its conversation's view and its line in the list read again. But the history grows only
  * once, and reading a post verifies its signatures. So they share these reads, until a history may have changed.
  */
-import type { Endpoint } from "../endpoint/index.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
 import type { Address, HistoryEntry } from "../rules/types.js";
 import { PromiseCache } from "../rules/util/promise_cache.js";
 import type { Affected } from "./changes.js";

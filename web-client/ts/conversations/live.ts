@@ -6,7 +6,8 @@
  *
  * A page must never show a failure as a wait. So every snapshot has `isLoading` and `error`, and `LiveValue` sets them at each failure.
  */
-import { closingOf, type Endpoint } from "../endpoint/index.js";
+import { closingOf } from "../endpoint/closing.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
 import { ConclaveError, hasCode, storageFull } from "../rules/errors.js";
 import { describeError } from "../rules/util/foreign_error.js";
 import { tagOf } from "../rules/util/kinds.js";

@@ -6,7 +6,8 @@
  */
 import type { Log } from "../rules/log/log.js";
 import { Deferred } from "../rules/util/deferred.js";
-import type { Clock, Endpoint } from "../endpoint/index.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
+import type { Clock } from "../time/clock.js";
 
 /** How long a reader waits. The timeout during a cooldown is only long enough for a result from the local store. */
 const TIMEOUT_MS = { usual: 3_000, inCooldown: 100 };

@@ -2,7 +2,8 @@
  * Reading a post from the history verifies its signatures, and a page reads its conversation again at each change. So this cache keeps the
  * posts of the *window*, the range of the history that is loaded, and reads each only once.
  */
-import { type Endpoint, HISTORY_PAGE_MAX } from "../endpoint/index.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
+import { HISTORY_PAGE_MAX } from "../endpoint/history/history.js";
 import type { Address, HistoryEntry } from "../rules/types.js";
 import type { Excerpt, Histories } from "./histories.js";
 import { type Move, moved, type Window } from "./rules/window.js";

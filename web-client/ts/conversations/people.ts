@@ -3,7 +3,7 @@
  * So this cache says whose device each member is, and whether it *counts*: whether it is neither retired, suspended nor waiting to be
  * accepted.
  */
-import type { Endpoint } from "../endpoint/index.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
 import { looksLikeDevice } from "../rules/addresses.js";
 import type { EndpointEvent } from "../rules/events.js";
 import { errorFields } from "../rules/log/line.js";

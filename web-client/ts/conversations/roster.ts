@@ -3,7 +3,7 @@
  * user's other device would begin another conversation. So this class keeps the members' device lists fresh, and checks them before
  * anything is stored.
  */
-import type { Endpoint } from "../endpoint/index.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
 import { looksLikeDevice } from "../rules/addresses.js";
 import type { ConclaveError } from "../rules/errors.js";
 import type { Address, AgentAddress } from "../rules/types.js";

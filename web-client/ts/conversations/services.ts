@@ -2,7 +2,7 @@
  * A page may show many conversations, each through a *view*, and each view would otherwise repeat the same reads. They share these caches
  * and queues.
  */
-import type { Endpoint } from "../endpoint/index.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
 import type { Address } from "../rules/types.js";
 import type { KeyedQueue } from "../rules/util/keyed_queue.js";
 import type { PostWriter } from "../endpoint/posts/writer.js";

@@ -2,7 +2,8 @@
  * A *view* is the object through which a page shows one conversation and acts in it. An app uses it without knowing its class. This is the
  * view's public interface, with the documentation of its methods.
  */
-import type { AttachOptions, ExportedHistory, ExportOptions } from "../endpoint/index.js";
+import type { AttachOptions } from "../endpoint/files/files.js";
+import type { ExportedHistory, ExportOptions } from "../endpoint/history/ending.js";
 import type { AgentAddress, Content, SentPost } from "../rules/types.js";
 import type { Live } from "./live.js";
 import type { ConversationAddresses, ConversationSnapshot, Row } from "./rules/types.js";

@@ -5,7 +5,7 @@
  * A person can also read a post before it is certified, when it has no delivery yet. The hashes of such posts are stored, and their
  * deliveries are acknowledged when they arrive. An open page reads nearly every post that early, so `see` first waits for the delivery.
  */
-import type { Endpoint } from "../endpoint/index.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
 import type { EndpointEvent } from "../rules/events.js";
 import type { Address } from "../rules/types.js";
 import { CoalescingTask } from "../rules/util/coalescing_task.js";

@@ -3,7 +3,7 @@
  * actions such as `send` and `markRead`. It reads through a `Timeline`, and writes through a `Composer`. `types.ts` documents the methods.
  * Start at `#read`.
  */
-import type { ExportedHistory, ExportOptions } from "../endpoint/index.js";
+import type { ExportedHistory, ExportOptions } from "../endpoint/history/ending.js";
 import { contentText } from "../rules/content/text.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { Address, AgentAddress, Content, GroupAddress, Invitation, SentPost } from "../rules/types.js";

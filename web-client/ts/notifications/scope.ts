@@ -2,7 +2,7 @@
  * A push shows nothing while the app is visible, and a click should focus the app's window. This file finds such a window, and gives typed
  * access to the service worker's global scope.
  */
-import { sleep } from "../endpoint/index.js";
+import { sleep } from "../time/timer.js";
 import { IS_APP_OPEN } from "../rules/push.js";
 
 interface WindowClient {

@@ -4,7 +4,7 @@
  *
  * The *plain* notification is the generic one that a push shows at once, before any post is fetched.
  */
-import type { Endpoint } from "../endpoint/index.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
 import { looksLikeDevice } from "../rules/addresses.js";
 import type { PostEvent } from "../rules/events.js";
 import type { AgentAddress, Contact, Message, Party } from "../rules/types.js";

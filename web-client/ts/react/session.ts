@@ -3,7 +3,9 @@
  * not depend on React. It opens the endpoint, reports its connection status, and reopens it with exponential backoff after a retryable
  * failure. Start at `#run`.
  */
-import { closingOf, type Endpoint, startTimer } from "../endpoint/index.js";
+import { closingOf } from "../endpoint/closing.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
+import { startTimer } from "../time/timer.js";
 import { ConclaveError, invalidOptions, storageFull } from "../rules/errors.js";
 import type { ConnectionEvent } from "../rules/events.js";
 import type { AgentAddress } from "../rules/types.js";

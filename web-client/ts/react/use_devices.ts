@@ -4,7 +4,7 @@
  */
 import { invalidOptions } from "../rules/errors.js";
 import { useMemo } from "react";
-import type { Endpoint } from "../endpoint/index.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
 import { type Live, LiveValue } from "../conversations/live.js";
 import type { LoadState } from "../conversations/rules/load_state.js";
 import type { AgentAddress } from "../rules/types.js";

@@ -3,7 +3,8 @@
  * at each visit. This hook takes those steps.
  */
 import { useEffect, useRef, useState } from "react";
-import type { Endpoint, PushOptions } from "../endpoint/index.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
+import type { PushOptions } from "../endpoint/push/targets.js";
 import { ConclaveError } from "../rules/errors.js";
 import { optionCheck } from "../rules/util/options.js";
 import { useConnection, useEndpoint, useProvidedSession } from "./provider.js";

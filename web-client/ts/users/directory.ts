@@ -6,7 +6,10 @@
  * user is checked against its *card*, the Registry's signed record of that device, before it is cached. The cache is in `Endpoint.values`,
  * the agent's key-value store, whose entries are called *values*.
  */
-import type { Clock, Endpoint, UserAnswer, Values } from "../endpoint/index.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
+import type { UserAnswer } from "../endpoint/user_registry.js";
+import type { Values } from "../endpoint/values.js";
+import type { Clock } from "../time/clock.js";
 import { idOf, isUserId, looksLikeDevice } from "../rules/addresses.js";
 import type { Log } from "../rules/log/log.js";
 import { principalOf, userKey } from "../rules/users/principal.js";

@@ -4,7 +4,7 @@
  *
  * A stored high-water mark for each author and conversation keeps posts valid that were checked before their device was retired.
  */
-import type { Endpoint } from "../endpoint/index.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
 import { looksLikeDevice } from "../rules/addresses.js";
 import type { Address, AgentAddress } from "../rules/types.js";
 import { LIST_AGE_MS_MAX } from "../rules/users/device_list.js";

@@ -2,7 +2,7 @@
  * Any tab may store a new list of a user's devices, and a page that shows devices must follow it. This file watches the store's events for
  * those writes, and calls a listener when a list has really changed.
  */
-import type { Endpoint } from "../endpoint/index.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
 import type { UserAddress } from "../rules/types.js";
 import { type Directory, userOfKey } from "./directory.js";
 

@@ -4,7 +4,7 @@
  *
  * Each consumer has a cursor of its own, so a slow one delays no other.
  */
-import type { Endpoint } from "../index.js";
+import type { Endpoint } from "../endpoint.js";
 import { hasCode } from "../../rules/errors.js";
 import type { Delivery } from "../../rules/types.js";
 

@@ -3,7 +3,7 @@
  * both write their posts through this class, into the engine's durable outbox. The engine does the rest: it sends,
  * retries and resumes after a crash.
  */
-import type { Endpoint } from "../index.js";
+import type { Endpoint } from "../endpoint.js";
 import { hasCode } from "../../rules/errors.js";
 import type { Address, Content, SentPost } from "../../rules/types.js";
 

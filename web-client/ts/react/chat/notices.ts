@@ -1,6 +1,6 @@
 /** Draws what `rules/notices.ts` has decided to tell the person, each with the buttons that answer it. */
 import { createElement as h, type ReactNode, useMemo } from "react";
-import type { Endpoint } from "../../endpoint/index.js";
+import type { Endpoint } from "../../endpoint/endpoint.js";
 import type { Address } from "../../rules/types.js";
 import { addressesOf } from "../../conversations/rules/address.js";
 import type { ConversationActions } from "../../conversations/types.js";

@@ -3,7 +3,7 @@
  * absent for good. So this hook reads the newest posts once more, a moment after each change.
  */
 import { useEffect, useState } from "react";
-import { startTimer } from "../../endpoint/index.js";
+import { startTimer } from "../../time/timer.js";
 import type { Address, HistoryEntry } from "../../rules/types.js";
 import type { ConversationSnapshot } from "../../conversations/rules/types.js";
 import { useEndpoint } from "../provider.js";
