@@ -9,7 +9,7 @@ import { root } from "../support/project.mjs";
 /** The code of the client, the agent and the command, without comments. */
 const lines = ["web-client/ts", "apps/agent/src", "apps/cli"]
   .flatMap((folder) => fs.readdirSync(path.join(root, folder), { recursive: true }).map((name) => `${folder}/${name}`))
-  .filter((file) => /\.(ts|m?js)$/.test(file) && !/\.test\.mjs$|node_modules|init\/template/.test(file))
+  .filter((file) => /\.(tsx?|m?js)$/.test(file) && !/\.test\.mjs$|node_modules|init\/template/.test(file))
   .flatMap((file) =>
     fs
       .readFileSync(path.join(root, file), "utf8")
