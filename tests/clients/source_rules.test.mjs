@@ -63,7 +63,7 @@ test("only `useLive` subscribes a component to a live value, so every hook has t
   assert.deepEqual(filesAboveWith(/useSyncExternalStore\(/).sort(), [
     // A draft is not read from the store, so it cannot fail to load.
     "web-client/ts/react/chat/use_draft.ts",
-    "web-client/ts/react/provider.ts",
+    "web-client/ts/react/provider.tsx",
     "web-client/ts/react/use_live.ts",
   ]);
 });

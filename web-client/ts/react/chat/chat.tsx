@@ -17,7 +17,7 @@ import { noticesOf, offersBlock, writingOf } from "./rules/notices.js";
 import { hasHistory } from "./rules/post.js";
 import { alertOf, button, useTask } from "./task.js";
 import { Timeline } from "./timeline.js";
-import { useReading } from "./use_reading.js";
+import { useReading } from "./use_read_progress.js";
 
 /** The props of {@link Chat}. */
 export interface ChatProps extends ChatAppearance {

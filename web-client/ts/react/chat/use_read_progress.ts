@@ -3,7 +3,7 @@ import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "react";
 import type { ConversationSnapshot, Row } from "../../conversations/rules/types.js";
 import type { ConversationActions } from "../../conversations/types.js";
 import { useEndpoint } from "../provider.js";
-import { hasBuriedPosts, Reading } from "./rules/reading.js";
+import { hasBuriedPosts, Reading } from "./rules/read_progress.js";
 import { Scroller } from "./scroller.js";
 
 /** Another member chooses how many unread posts there are. */

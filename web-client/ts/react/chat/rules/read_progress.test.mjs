@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { hasBuriedPosts, Reading } from "./reading.ts";
+import { hasBuriedPosts, Reading } from "./read_progress.ts";
 
 const row = (key, fields) => ({ key, hash: `hash of ${key}`, mine: false, isUnread: false, ...fields });
 const ROWS = [row("a"), row("b", { isUnread: true }), row("c", { isUnread: true }), row("d", { mine: true })];

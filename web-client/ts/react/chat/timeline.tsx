@@ -9,7 +9,7 @@ import type { Presenter } from "./presenter.js";
 import { isCrossed, repliedTo } from "./rules/post.js";
 import { button } from "./task.js";
 import { useLateSigners } from "./use_late_signers.js";
-import type { ReadingState } from "./use_reading.js";
+import type { ReadingState } from "./use_read_progress.js";
 
 interface TimelineProps {
   readonly address: Address;
