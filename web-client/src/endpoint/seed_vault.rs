@@ -1,4 +1,4 @@
-//! Calls `ts/hosts/keys/seed_vault.ts`, which encrypts the seed of the agent's key with Web Crypto.
+//! Calls `ts/hosts/browser/seed_vault.ts`, which encrypts the seed of the agent's key with Web Crypto.
 
 use js_sys::Promise;
 use wasm_bindgen::prelude::*;
@@ -9,7 +9,7 @@ use crate::store::{StoreFailure, host_failure};
 
 #[wasm_bindgen]
 extern "C" {
-    /// `SeedVault` in `ts/hosts/keys/seed_vault.ts`.
+    /// `SeedVault` in `ts/hosts/browser/seed_vault.ts`.
     pub type SeedVault;
 
     #[wasm_bindgen(method, js_name = wrap)]

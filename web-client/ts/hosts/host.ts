@@ -5,7 +5,7 @@
  */
 import type { ConclaveError } from "../rules/errors.js";
 import type { StorageUseEvent } from "../rules/events.js";
-import type { SeedVault } from "./keys/seed_vault.js";
+import type { SeedVault } from "./browser/seed_vault.js";
 
 /** A row's key. Numbers sort before strings, and a prefix before a longer key. */
 export type Key = readonly (string | number)[];

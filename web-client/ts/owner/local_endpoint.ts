@@ -11,7 +11,7 @@ import type { Handle } from "../conclave_web_client.js";
 import { fromCore } from "../wasm/core_errors.js";
 import { ConclaveError, hasCode } from "../rules/errors.js";
 import type { Host } from "../hosts/host.js";
-import type { SeedVault } from "../hosts/keys/seed_vault.js";
+import type { SeedVault } from "../hosts/browser/seed_vault.js";
 import { loadStoreCore } from "../hosts/store_core.js";
 import { sleep } from "../time/timer.js";
 import { INBOX_PAGE_MAX, OWNER_ENDED, type RawDelivery, type Watcher } from "./messages.js";

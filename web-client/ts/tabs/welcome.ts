@@ -4,7 +4,7 @@
  * the case. This module writes and checks that field.
  */
 import { ConclaveError } from "../rules/errors.js";
-import { locked } from "../hosts/lock.js";
+import { locked } from "../hosts/browser/web_locks.js";
 import { TABS_MAX } from "./protocol.js";
 
 /** The settings that all tabs of a store must agree on. */

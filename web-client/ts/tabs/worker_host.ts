@@ -15,7 +15,7 @@ import { abortable } from "../rules/util/abort.js";
 import { Deferred } from "../rules/util/deferred.js";
 import { describeError } from "../rules/util/foreign_error.js";
 import { isError } from "../rules/util/kinds.js";
-import { acquireLock, onReleased, workerLockName } from "../hosts/lock.js";
+import { acquireLock, onReleased, workerLockName } from "../hosts/browser/web_locks.js";
 import { onSuspend } from "../hosts/browser/page_lifecycle.js";
 import { askAt } from "./early_port.js";
 

@@ -2,12 +2,12 @@
  * Each platform stores data and takes locks in its own way, and a `Host` hides that. This is the one for a page or a worker: IndexedDB,
  * Web Locks and broadcast channels.
  */
-import { acquireLock, onReleased, storeLockName, withStoreLock } from "../lock.js";
+import { acquireLock, onReleased, storeLockName, withStoreLock } from "./web_locks.js";
 import { onSuspend } from "./page_lifecycle.js";
 import { requireStorage } from "./environment.js";
 import type { PlatformHost } from "../host.js";
 import { abandon, list, onFault, open, remove, withRetries } from "./indexed_db.js";
-import { seedVault } from "../keys/seed_vault.js";
+import { seedVault } from "./seed_vault.js";
 import { singleRow, withDatabase } from "../rows.js";
 
 /**

@@ -8,7 +8,7 @@ import net from "node:net";
 import process from "node:process";
 import { setTimeout } from "node:timers/promises";
 import type { Channel, Peers } from "../host.js";
-import { locked } from "../lock.js";
+import { locked } from "../browser/web_locks.js";
 import { TABS_MAX } from "../../tabs/protocol.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { listen, readAddress, removeAddress } from "./address.js";

@@ -2,9 +2,9 @@
  * Several tabs can open one store, but only one may run its agent. They must agree on which, and must notice when one of them dies. Web
  * Locks do both: a lock is released however its tab ends, so waiting for one detects that the tab has gone.
  */
-import { ConclaveError } from "../rules/errors.js";
-import { startTimer } from "../time/timer.js";
-import { onSuspend } from "./browser/page_lifecycle.js";
+import { ConclaveError } from "../../rules/errors.js";
+import { startTimer } from "../../time/timer.js";
+import { onSuspend } from "./page_lifecycle.js";
 
 /**
  * Acquires a lock and returns its release function. The lock is also released when the page is suspended. Rejects with the signal's

@@ -6,7 +6,7 @@
 import { ConclaveError } from "../../rules/errors.js";
 import { fromBase64url, toBase64url } from "../../rules/util/base64url.js";
 import type { Host } from "../host.js";
-import { canStore } from "../browser/indexed_db.js";
+import { canStore } from "./indexed_db.js";
 import { singleRow } from "../rows.js";
 
 /**

@@ -1,6 +1,6 @@
 /**
  * A change to the public types can break an app's build without failing any test that runs. So these functions use the API as an app does,
- * and must compile: `tsc -p tsconfig.types.json`. This file is never run or shipped.
+ * and must compile: `tsc -p web-client/tsconfig.types.json`. This file is never run or shipped.
  */
 import {
   ConclaveError,
@@ -13,9 +13,9 @@ import {
   type ErrorCode,
   type JsonValue,
   type Post,
-} from "./index.js";
-import { Backend, PublishError, topics } from "./backend.js";
-import { verify } from "./verify.js";
+} from "../../web-client/ts/index.js";
+import { Backend, PublishError, topics } from "../../web-client/ts/backend.js";
+import { verify } from "../../web-client/ts/verify.js";
 
 type Same<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false;
 function holds<T extends true>(): T | undefined {
