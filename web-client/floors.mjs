@@ -9,26 +9,17 @@ const BESIDE_THE_MODULE = [`${TS}(module_address|worker_starters)\\.ts$`, "/conc
 /** The one library that a rule imports. The package has it only in the script of that rule. */
 const BIDI_LIBRARY = "node_modules/bidi-js/";
 
-/** The folders, lowest first. Each imports only from those before it. ARCHITECTURE.md says what each is for. */
-const FLOORS = [
-  "rules",
-  "time",
-  "backend",
-  "wasm",
-  "hosts",
-  "deployment",
-  "owner",
-  "tabs",
-  "endpoint",
-  "users",
-  "conversations",
-  "evidence",
-  "notifications",
-  "agents",
-  "app",
-  "react",
-  "cloudflare",
-];
+/** The folders that an app downloads with `Endpoint`. */
+const CORE = ["rules", "time", "backend", "wasm", "hosts", "deployment", "owner", "tabs", "endpoint"];
+
+/** The folders that an app downloads only with another entry point. */
+export const FEATURES = ["users", "conversations", "evidence", "notifications", "agents", "app", "react", "cloudflare"];
+
+/** All folders, lowest first. Each imports only from those before it. ARCHITECTURE.md says what each is for. */
+const FLOORS = [...CORE, ...FEATURES];
+
+const CORE_ENTRY_POINTS = `${TS}(index|node|worker|conclave_worker|backend)\\.ts$`;
+const FEATURE_ENTRY_POINTS = `${TS}(app|react|cloudflare|service_worker|verify)\\.ts$`;
 
 const anyOf = (/** @type {string[]} */ floors) => `${TS}(${floors.join("|")})/`;
 
@@ -60,16 +51,35 @@ export default {
     ...FLOORS.map((floor, index) => ({
       name: "only-from-lower-floors",
       comment: "Move what both folders need into the lower one.",
-      severity: /** @type {const} */ ("warn"),
+      severity: /** @type {const} */ ("error"),
       from: { path: anyOf([floor]) },
       to: { path: TS, pathNot: [anyOf(FLOORS.slice(0, index + 1)), ...BESIDE_THE_MODULE] },
     })),
     {
-      name: "every-floor-is-listed",
-      comment: "Add the folder to the list in web-client/floors.mjs.",
+      name: "no-cycle",
+      comment: "Move what both files need into a third, or pass it as an argument.",
       severity: "error",
       from: {},
-      to: { path: `${TS}[^/]+/`, pathNot: anyOf(FLOORS) },
+      to: { circular: true },
+    },
+    {
+      name: "the-core-imports-no-feature",
+      comment: "Every app would download it. Export it from another entry point.",
+      severity: "error",
+      from: { path: [CORE_ENTRY_POINTS, ...BESIDE_THE_MODULE] },
+      to: { path: [anyOf(FEATURES), FEATURE_ENTRY_POINTS] },
+    },
+    {
+      name: "every-file-has-a-floor",
+      comment: "Move the file into a folder, or list the new folder or entry point in web-client/floors.mjs.",
+      severity: "error",
+      from: {},
+      module: {
+        path: TS,
+        pathNot: [anyOf(FLOORS), CORE_ENTRY_POINTS, FEATURE_ENTRY_POINTS, ...BESIDE_THE_MODULE],
+        // A rule about a file must have this condition. 100 is its maximum.
+        numberOfDependentsLessThan: 100,
+      },
     },
     {
       name: "the-client-imports-no-package-of-ours",

@@ -3,18 +3,16 @@
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
 import { build } from "esbuild";
+import { FEATURES } from "../../web-client/floors.mjs";
 import { ENTRY_POINTS } from "../../www/build/entry_points.mjs";
 import { makeProject } from "../support/project.mjs";
-
-/** Each is a folder in `dist/`. */
-const LAYERS = ["agents", "app", "conversations", "react", "users"];
 
 describe("the bundle of an app", () => {
   const project = makeProject();
   after(() => project.remove());
 
-  /** The layers of which the bundler reads a file, even if it would then drop that file's code. */
-  async function layersIn(contents) {
+  /** The features of which the bundler reads a file, even if it would then drop that file's code. */
+  async function featuresIn(contents) {
     const { metafile } = await build({
       stdin: { contents, resolveDir: project.path },
       absWorkingDir: project.path,
@@ -25,23 +23,16 @@ describe("the bundle of an app", () => {
       write: false,
     });
     const files = Object.keys(metafile.inputs);
-    return LAYERS.filter((layer) => files.some((file) => file.includes(`/dist/${layer}/`)));
+    return FEATURES.filter((feature) => files.some((file) => file.includes(`/dist/${feature}/`)));
   }
 
-  test("has none of the layers above Endpoint if the app imports only Endpoint, in the page or in its worker", async () => {
-    assert.deepEqual(await layersIn('export { Endpoint } from "@conclave/client";'), []);
-    assert.deepEqual(await layersIn('import "./node_modules/@conclave/client/dist/conclave_worker.js";'), []);
+  test("has no feature if the app imports only Endpoint, in the page or in its worker", async () => {
+    assert.deepEqual(await featuresIn('export { Endpoint } from "@conclave/client";'), []);
+    assert.deepEqual(await featuresIn('import "./node_modules/@conclave/client/dist/conclave_worker.js";'), []);
   });
 
-  test("needs no further package for any entry point", async () => {
+  test("has every feature if the app imports every entry point, and needs no further package", async () => {
     const everything = ENTRY_POINTS.map(([name], at) => `export * as entry${at} from "${name}";`);
-    assert.deepEqual(await layersIn(everything.join("\n")), LAYERS);
-  });
-
-  test("has each layer that the app imports", async () => {
-    assert.deepEqual(
-      await layersIn('export * as app from "@conclave/client/app"; export * as react from "@conclave/client/react";'),
-      LAYERS,
-    );
+    assert.deepEqual(await featuresIn(everything.join("\n")), FEATURES);
   });
 });

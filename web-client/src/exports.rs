@@ -32,7 +32,7 @@ pub async fn open(
 }
 
 /// What opening this store would do: `create`, `reopen`, `migrate`, or the code of the refusal. Writes nothing.
-#[wasm_bindgen(unchecked_return_type = "import('./endpoint/opening/store.js').StoreInspection")]
+#[wasm_bindgen(unchecked_return_type = "import('./wasm/results.js').StoreInspection")]
 pub async fn inspect(storage_name: String) -> Result<String, Failure> {
     Ok(store::inspect(&storage_name).await?.to_owned())
 }

@@ -4,7 +4,8 @@
  *
  * @module backend
  */
-export { Backend, type CallOptions, type ConnectOptions } from "./backend/backend.js";
+export type { CallOptions, ConnectOptions } from "./backend/options.js";
+export { Backend } from "./backend/backend.js";
 export { Query, type QueryOptions } from "./backend/query.js";
 export { type SubscribeOptions, Subscription } from "./backend/subscription.js";
 export { topics } from "./backend/topics.js";

@@ -6,13 +6,8 @@
  *
  * @module client
  */
-export type {
-  ArriveOptions,
-  DeploymentOptions,
-  EndpointOptions,
-  OpenOptions,
-} from "./endpoint/opening/open_options.js";
-export { Endpoint } from "./endpoint/endpoint.js";
+export type { DeploymentOptions } from "./endpoint/opening/open_options.js";
+export { type ArriveOptions, Endpoint, type EndpointOptions, type OpenOptions } from "./endpoint/endpoint.js";
 export type { AttachOptions, DownloadOptions } from "./endpoint/files/files.js";
 export type { ExportedHistory, ExportOptions } from "./endpoint/history/ending.js";
 export {
@@ -21,7 +16,8 @@ export {
   type HistoryPage,
 } from "./endpoint/history/history.js";
 export type { ProofOptions } from "./endpoint/history/proof.js";
-export type { StoreInspection, StoreOptions } from "./endpoint/opening/store.js";
+export type { StoreInspection } from "./wasm/results.js";
+export type { StoreOptions } from "./endpoint/opening/store.js";
 export type { InboxOptions } from "./endpoint/posts/inbox.js";
 export type { MessagesOptions } from "./endpoint/posts/messages.js";
 export type { SettledOptions } from "./endpoint/posts/settled.js";

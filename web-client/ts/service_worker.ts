@@ -3,14 +3,6 @@
  *
  * @module service-worker
  */
-export {
-  type DescribePost,
-  handleNotificationClick,
-  handlePush,
-  handleSubscriptionChange,
-  listenForPush,
-  type NotificationClickEvent,
-  type PostDescription,
-  type PushMessageEvent,
-} from "./app/handle_push.js";
+export type { DescribePost, NotificationClickEvent, PostDescription, PushMessageEvent } from "./notifications/types.js";
+export { handleNotificationClick, handlePush, handleSubscriptionChange, listenForPush } from "./app/handle_push.js";
 export { ConclaveError } from "./rules/errors.js";

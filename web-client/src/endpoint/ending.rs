@@ -16,9 +16,9 @@ use crate::verifier::is_timestamp_of;
 
 #[wasm_bindgen]
 impl Handle {
-    /// Returns the `SignedHeads` of `ts/endpoint/history/ending.ts`, with the answers to requests since `since_ms`. Also asks the members
+    /// Returns the `SignedHeads` of `ts/wasm/results.ts`, with the answers to requests since `since_ms`. Also asks the members
     /// whose bits are set in `member_mask`.
-    #[wasm_bindgen(unchecked_return_type = "import('./endpoint/history/ending.js').SignedHeads")]
+    #[wasm_bindgen(unchecked_return_type = "import('./wasm/results.js').SignedHeads")]
     pub async fn sign_head(
         &self,
         conversation_id: String,

@@ -27,7 +27,7 @@ const PREVIEW_ENVELOPES_MAX: u32 = 4;
 
 #[wasm_bindgen]
 extern "C" {
-    /// `Policy` in `ts/endpoint/opening/open_options.ts`.
+    /// `Policy` in `ts/owner/settings.ts`.
     pub(super) type JsPolicy;
 
     #[wasm_bindgen(method, getter, js_name = admitsAll)]
@@ -84,7 +84,7 @@ pub(super) type WaitingInvitation = (ConversationId, Event);
 #[wasm_bindgen]
 impl Handle {
     /// Lists the invitations.
-    #[wasm_bindgen(unchecked_return_type = "import('./endpoint/opening/invitations.js').RawInvitation[]")]
+    #[wasm_bindgen(unchecked_return_type = "import('./wasm/results.js').RawInvitation[]")]
     pub async fn invitations(&self) -> Result<JsValue, Failure> {
         if self.store.answers_at_once() {
             return self.list_summaries(summaries::invitation).await;

@@ -36,7 +36,7 @@ use crate::transport::{Feeds, Transport};
 #[wasm_bindgen]
 extern "C" {
     /// The checked options of an endpoint, with the store's vault.
-    #[wasm_bindgen(typescript_type = "import('./owner/local_endpoint.js').CoreOptions")]
+    #[wasm_bindgen(typescript_type = "import('./owner/settings.js').CoreOptions")]
     pub type OpenOptions;
 
     #[wasm_bindgen(method, getter)]

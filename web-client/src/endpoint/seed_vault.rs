@@ -9,7 +9,7 @@ use crate::store::{StoreFailure, host_failure};
 
 #[wasm_bindgen]
 extern "C" {
-    /// `SeedVault` in `ts/hosts/browser/seed_vault.ts`.
+    /// `SeedVault` in `ts/hosts/host.ts`.
     pub type SeedVault;
 
     #[wasm_bindgen(method, js_name = wrap)]

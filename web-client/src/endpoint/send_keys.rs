@@ -19,7 +19,7 @@ use crate::platform::to_js;
 #[wasm_bindgen]
 impl Handle {
     /// Reads the post that was sent to `address` under `key` from the store. Needs no network.
-    #[wasm_bindgen(unchecked_return_type = "import('./endpoint/posts/sending.js').KeyedPost | undefined")]
+    #[wasm_bindgen(unchecked_return_type = "import('./wasm/results.js').KeyedPost | undefined")]
     pub async fn find_sent(&self, address: String, key: String) -> Result<JsValue, Failure> {
         let destination =
             Destination::parse(&address, self.card.agent_name()).map_err(|error| address_failure(&error))?;

@@ -1,11 +1,11 @@
 /**
  * A user has one agent, a *device*, for each browser. These public functions list, accept and watch her devices, and judge their posts.
- * `directory.ts` does the lookups, and `docs/login.md` is the guide.
+ * `users/directory.ts` does the lookups, and `docs/login.md` is the guide.
  *
  * Every function throws {@link ConclaveError}, the signal's reason, or the errors of `Endpoint.values`.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
-import { isAgent, userIdOf } from "../rules/addresses.js";
+import { checkAgent, userIdOf } from "../rules/addresses.js";
 import { ConclaveError, invalidOptions } from "../rules/errors.js";
 import type { Address, AgentAddress, UserAddress } from "../rules/types.js";
 import { type Device, LIST_AGE_MS_MAX } from "../rules/users/device_list.js";
@@ -48,11 +48,6 @@ export function checkUser(user: UserAddress | undefined): asserts user is UserAd
   if (user === undefined) throw new ConclaveError("no-user", "this endpoint was opened with a `name`, and has no user");
   if (userIdOf(user) === undefined)
     throw new ConclaveError("invalid-address", "a user's address is `user:` and an id of 1 to 256 bytes");
-}
-
-/** @internal */
-export function checkAgent(agent: AgentAddress): void {
-  if (!isAgent(agent)) throw new ConclaveError("invalid-address", "an agent's address is `agent:NAME`");
 }
 
 /**
@@ -101,13 +96,7 @@ export async function deviceOf(
 
 /** Lets a new device get posts, and its posts count, in an endpoint with `newDevices: "ask"`. The choice is stored. */
 export async function acceptDevice(endpoint: Endpoint, agent: AgentAddress): Promise<void> {
-  const user = await userOf(endpoint, agent);
-  if (user === undefined) throw new ConclaveError("unknown-agent", `${agent} is no device`);
-  await partsOf(endpoint).directory.accept(user, agent);
-  // An object has the device's held messages only while their conversation is loaded.
-  endpoint.conversationCache
-    ?.load(agent)
-    .catch(endpoint.log.onFailure("loading a conversation", { conversation: agent }));
+  await partsOf(endpoint).directory.accept(agent);
 }
 
 /**

@@ -1,11 +1,11 @@
 /** A person signs out, or has lost a device. The public function `retireDevice` ends that device at the Registry. */
 import type { Endpoint } from "../endpoint/endpoint.js";
-import { looksLikeDevice } from "../rules/addresses.js";
+import { checkAgent, looksLikeDevice } from "../rules/addresses.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { AgentAddress } from "../rules/types.js";
 import { abortable } from "../rules/util/abort.js";
 import { partsOf } from "./parts.js";
-import { type CancelOptions, checkAgent, checkCancel, checkUser } from "./devices.js";
+import { type CancelOptions, checkCancel, checkUser } from "./devices.js";
 import { SignOut } from "./sign_out.js";
 
 /**

@@ -5,8 +5,6 @@
 import { ConclaveError, PublishError } from "../rules/errors.js";
 import { baseAddress } from "./transport/address.js";
 import { Connection, CONNECTION } from "./transport/connection.js";
-import type { Credential } from "./transport/credential.js";
-import type { HttpOptions } from "./transport/http_options.js";
 import {
   ClientEnvelopeSchema,
   type DescMessage,
@@ -23,7 +21,7 @@ import { call, groups, type Rpc, TOPIC_BYTES_MAX } from "./calls.js";
 import { configurationOf } from "./configuration.js";
 import { cursorToWire, envelopeToWire, topicToWire } from "./envelopes.js";
 import { backendError, publishError } from "./failure.js";
-import { checkOptions } from "./options.js";
+import { type CallOptions, checkOptions, type ConnectOptions } from "./options.js";
 import { Query, type QueryOptions } from "./query.js";
 import { GET_CONFIGURATION, GET_INBOX_IDS, PUBLISH, QUERY, QUERY_NEWEST, VERIFY } from "./rpcs.js";
 import { settle } from "./settle.js";
@@ -49,27 +47,6 @@ const TIMEOUT_MS = 30_000;
 const TIMEOUT_MS_MAX = 99_999_999;
 /** The maximum size of the tag and length before an entry of a request. */
 const PREFIX_BYTES_MAX = 6;
-
-/** How to connect. */
-export interface ConnectOptions extends HttpOptions {
-  /** The deployment's address, such as `https://conclave.example`. In a page it may be relative, such as `/conclave`. */
-  readonly url: string | URL;
-  /**
-   * A bearer token, or a function that returns one, if the deployment requires authentication. The function is called
-   * before the first call, and again when the token is rejected.
-   */
-  readonly credential?: Credential;
-  /** How long one attempt of a call may take, in milliseconds: from 1 to 99,999,999, and 30,000 by default. */
-  readonly timeoutMs?: number;
-  /** Cancels connecting. Has no effect once the backend is connected. */
-  readonly signal?: AbortSignal;
-}
-
-/** How to make a call. */
-export interface CallOptions {
-  /** Stops waiting for the result. The call may still take effect. */
-  readonly signal?: AbortSignal;
-}
 
 /**
  * A client that publishes and reads a deployment's envelopes. It runs in windows, workers and Node.

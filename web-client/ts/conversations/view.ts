@@ -9,7 +9,6 @@ import { ConclaveError } from "../rules/errors.js";
 import type { Address, AgentAddress, Content, GroupAddress, Invitation, SentPost } from "../rules/types.js";
 import { bindMembers } from "../rules/util/proxy.js";
 import { LiveValue } from "./live.js";
-import { acceptDevice } from "../app/devices.js";
 import { Composer } from "./composer.js";
 import { Roster } from "./roster.js";
 import { addressesOf, isGroup } from "./rules/address.js";
@@ -152,7 +151,7 @@ export class View implements ConversationView {
   }
 
   acceptDevice(device: AgentAddress): Promise<void> {
-    return acceptDevice(this.#services.endpoint, device);
+    return this.#services.directory.accept(device);
   }
 
   async block(): Promise<void> {

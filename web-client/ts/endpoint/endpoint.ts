@@ -11,7 +11,7 @@ import { browser } from "../hosts/browser/browser.js";
 import type { Host } from "../hosts/host.js";
 import { isPlatform } from "../hosts/select.js";
 import type { AgentPage } from "../owner/directory.js";
-import type { EndpointSettings } from "../owner/local_endpoint.js";
+import type { EndpointSettings } from "../owner/settings.js";
 import type { FilePart } from "../rules/content/read.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { EndpointEvent, EndpointState } from "../rules/events.js";
@@ -47,16 +47,17 @@ import { type PostProof, type ProofOptions, readProof } from "./history/proof.js
 import { EarlyClient, type EarlyStore } from "./opening/early_client.js";
 import { invitationOf } from "./opening/invitations.js";
 import { moveAgent, unpackAgent } from "./opening/moving.js";
-import { type ArriveOptions, checkOpenOptions, type OpenOptions } from "./opening/open_options.js";
+import { checkOpenOptions, type DeploymentOptions, type SetupOptions } from "./opening/open_options.js";
 import { openEndpoint } from "./opening/opening.js";
-import { SelectedStore, type StoreInspection, type StoreOptions } from "./opening/store.js";
+import type { KeyedPost, StoreInspection } from "../wasm/results.js";
+import { SelectedStore, type StoreOptions } from "./opening/store.js";
 import { watchForWaking } from "./opening/waking.js";
 import { checkOptions } from "./options.js";
 import { PendingSends } from "./pending_sends.js";
 import { deploymentClock } from "./posts/clock.js";
 import { type InboxOptions, readInbox } from "./posts/inbox.js";
 import { Messages, type MessagesOptions } from "./posts/messages.js";
-import { findSent, type KeyedPost, send, sendOnce } from "./posts/sending.js";
+import { findSent, send, sendOnce } from "./posts/sending.js";
 import { settled, type SettledOptions } from "./posts/settled.js";
 import { BrowserSubscription, withPushLock } from "./push/browser_subscription.js";
 import { servePushInPage } from "./push/in_page.js";
@@ -66,6 +67,26 @@ import { type Values, valuesOf } from "./values.js";
 
 /** How long `close` waits until everything is sent. */
 const DRAIN_MS = 3_000;
+
+/** How to open an endpoint. */
+export type OpenOptions = DeploymentOptions & EndpointOptions;
+
+/** The options of `Endpoint.arrive`: those of `Endpoint.open`. The file gives the name, and the default for `url`. */
+export type ArriveOptions = Partial<DeploymentOptions> & Omit<EndpointOptions, "name" | "user">;
+
+/** The options of `Endpoint.open`, apart from those that select the deployment. */
+export interface EndpointOptions extends SetupOptions {
+  /**
+   * Called with the endpoint while its store is still being checked, so that a page can show `conversations` and a
+   * `conversation` at once. They have only certified posts until the check ends, and no unread marks or invitations.
+   *
+   * Calls that would sign or change anything wait until the endpoint is open. If `Endpoint.open` rejects, the rows give way to its error. Otherwise it
+   * resolves with the same endpoint.
+   *
+   * It is not called if there is no post to show, if another tab has the store open, or with `verifyAll` or `readOnly`.
+   */
+  readonly onReadable?: (endpoint: Endpoint) => void;
+}
 
 /**
  * One agent, its store and its connection.
@@ -408,7 +429,7 @@ export class Endpoint {
    * Iterating throws the {@link ConclaveError} `network-unavailable`, or the signal's reason.
    */
   async *agents(options: { readonly signal?: AbortSignal } = {}): AsyncIterableIterator<AgentAddress> {
-    checkOptions.agents(options);
+    checkOptions.onlySignal(options);
     for (let after: string | undefined = ""; after !== undefined; ) {
       const page: AgentPage = await this.#client.call("agents", [after], options.signal);
       yield* page.agents;
@@ -423,7 +444,7 @@ export class Endpoint {
    * `network-unavailable`, and if the endpoint is closed. Or the signal's reason.
    */
   async isRegistered(agent: AgentAddress, options: { readonly signal?: AbortSignal } = {}): Promise<boolean> {
-    checkOptions.isRegistered(options);
+    checkOptions.onlySignal(options);
     options.signal?.throwIfAborted();
     if (typeof agent !== "string") throw new ConclaveError("invalid-address", "an address is a string");
     return this.#client.call("isRegistered", [agent], options.signal);
@@ -436,7 +457,7 @@ export class Endpoint {
    * @throws the errors of {@link Endpoint.isRegistered}, and the {@link ConclaveError} `unknown-agent`.
    */
   async safetyNumber(agent: AgentAddress, options: { readonly signal?: AbortSignal } = {}): Promise<string> {
-    checkOptions.safetyNumber(options);
+    checkOptions.onlySignal(options);
     if (typeof agent !== "string") throw new ConclaveError("invalid-address", "an address is a string");
     return this.#client.call("safetyNumber", [this.address, agent], options.signal);
   }
@@ -595,7 +616,7 @@ export class Endpoint {
    * ```
    */
   events(options: { readonly signal?: AbortSignal } = {}): AsyncReader<EndpointEvent> {
-    checkOptions.events(options);
+    checkOptions.onlySignal(options);
     return this.#events.read(options.signal);
   }
 

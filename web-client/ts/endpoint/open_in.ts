@@ -2,11 +2,11 @@
  * A Durable Object needs an endpoint on its own storage, and a service worker must not create an agent because a push came. Apps need
  * neither, so these two ways to open an endpoint are not options of `Endpoint.open`.
  */
-import { checkOpenOptions, type OpenOptions } from "./opening/open_options.js";
+import { checkOpenOptions } from "./opening/open_options.js";
 import { refuseOlderTables } from "../hosts/durable_object/database.js";
 import { objectHost } from "../hosts/durable_object/host.js";
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
-import { Endpoint } from "./endpoint.js";
+import { Endpoint, type OpenOptions } from "./endpoint.js";
 import { HOST } from "../hosts/select.js";
 import type { StoreOptions } from "./opening/store.js";
 

@@ -3,7 +3,6 @@
  *
  * A new option does not compile until it is listed here. A new function without a check fails `tests/clients/mistaken_options.test.mjs`.
  */
-import type { Endpoint } from "./endpoint.js";
 import type { AttachOptions, DownloadOptions } from "./files/files.js";
 import type { SendOptions } from "../rules/types.js";
 import { optionCheck } from "../rules/util/options.js";
@@ -13,22 +12,15 @@ import type { InboxOptions } from "./posts/inbox.js";
 import type { ProofOptions } from "./history/proof.js";
 import type { PushOptions } from "./push/targets.js";
 import type { SettledOptions } from "./posts/settled.js";
-
-/** The options of a method that declares them in its signature, as its parameter number `Index`. */
-type OptionsOf<Method extends (...args: never[]) => unknown, Index extends number> = NonNullable<
-  Parameters<Method>[Index]
->;
+import type { MessagesOptions } from "./posts/messages.js";
 
 /** @internal */
 export const checkOptions = {
+  onlySignal: optionCheck<{ signal?: AbortSignal }>({ signal: true }),
   send: optionCheck<SendOptions>({ until: true, signal: true }),
   attach: optionCheck<AttachOptions>({ name: true, signal: true, onProgress: true }),
   download: optionCheck<DownloadOptions>({ signal: true, onProgress: true }),
-  agents: optionCheck<OptionsOf<Endpoint["agents"], 0>>({ signal: true }),
-  isRegistered: optionCheck<OptionsOf<Endpoint["isRegistered"], 1>>({ signal: true }),
-  safetyNumber: optionCheck<OptionsOf<Endpoint["safetyNumber"], 1>>({ signal: true }),
-  messages: optionCheck<OptionsOf<Endpoint["messages"], 0>>({ takeOver: true, signal: true }),
-  events: optionCheck<OptionsOf<Endpoint["events"], 0>>({ signal: true }),
+  messages: optionCheck<MessagesOptions>({ takeOver: true, signal: true }),
   settled: optionCheck<SettledOptions>({ quietMs: true, signal: true }),
   inbox: optionCheck<InboxOptions>({ from: true, follow: true, inPages: true, signal: true }),
   history: optionCheck<HistoryOptions>({ after: true, continuation: true, limit: true, signal: true }),

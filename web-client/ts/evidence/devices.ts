@@ -6,7 +6,7 @@ import type { Member } from "../rules/evidence/certified.js";
 import { idOf } from "../rules/addresses.js";
 import { isDevice } from "../rules/users/principal.js";
 import { timeText } from "../rules/content/text.js";
-import type { Finding } from "./findings.js";
+import type { Finding } from "./finding.js";
 import { isUnusual, userText } from "../rules/users/user_text.js";
 
 const userIdIn = ({ user }: Member): string | undefined => user && idOf(user);

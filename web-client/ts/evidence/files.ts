@@ -10,7 +10,7 @@ import { FILE_BYTES_MAX } from "../rules/content/fields.js";
 import { type FilePart, readFiles } from "../rules/content/read.js";
 import { encrypt, sha256 } from "../rules/content/cipher.js";
 import type { HistoryEntry } from "../rules/types.js";
-import type { Finding } from "./findings.js";
+import type { Finding } from "./finding.js";
 import type { Bytes } from "../rules/util/bytes.js";
 
 /** A file that the reader has. Its name only labels it in the report. */

@@ -12,29 +12,7 @@ import { type FileMatching, filesFinding } from "./files.js";
 import type { Mark, ReportedMessage } from "./messages.js";
 import { lookalikes, namesText } from "./names.js";
 import { statesFinding } from "./states.js";
-
-/** The answer to one question about a valid file. */
-export interface Finding {
-  readonly topic:
-    | "content"
-    | "devices"
-    | "states"
-    | "completeness"
-    | "order"
-    | "dates"
-    | "context"
-    | "wording"
-    | "files"
-    | "time"
-    | "server";
-  /** How well the file supports the answer. */
-  readonly support: "full" | "partial" | "none";
-  readonly question: string;
-  /** A few words, without a full stop. */
-  readonly answer: string;
-  /** Whole sentences. */
-  readonly details: readonly string[];
-}
+import type { Finding } from "./finding.js";
 
 /** How many marks a finding repeats. Each message shows its own. */
 const MARKS_LISTED_MAX = 10;

@@ -8,7 +8,7 @@ import type { Ed25519Jwk } from "../rules/types.js";
 import { isBlob } from "../rules/util/kinds.js";
 import { optionCheck } from "../rules/util/options.js";
 import type { FileMatching, SuppliedFile } from "./files.js";
-import type { Finding } from "./findings.js";
+import type { Finding } from "./finding.js";
 import type { Explanation } from "./wording.js";
 
 /** How to check a file. Only `key` and `files` can change the report, so the page and the commands agree on every file. */

@@ -6,7 +6,7 @@ import type { VerifiedExport } from "./verify.js";
 import { timeText } from "../rules/content/text.js";
 import type { SignerState } from "../rules/evidence/signer_states.js";
 import type { AgentAddress } from "../rules/types.js";
-import type { Finding } from "./findings.js";
+import type { Finding } from "./finding.js";
 import { listText, namesText } from "./names.js";
 
 /** Returns why the file does not prove that a signer was still in use; `undefined` if it does. */

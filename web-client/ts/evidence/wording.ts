@@ -6,7 +6,8 @@ import type { ExportProblem, ExportVerification, VerifiedExport } from "./verify
 import { scopeText } from "./devices.js";
 import { isTidied } from "./disguises.js";
 import { type FileMatching, type ReportedFile, withoutFiles } from "./files.js";
-import { type Finding, findingsOf } from "./findings.js";
+import type { Finding } from "./finding.js";
+import { findingsOf } from "./findings.js";
 import { openEndText, provenText } from "./headline.js";
 import { type ReportedMessage, reportMessages } from "./messages.js";
 import { namesText } from "./names.js";

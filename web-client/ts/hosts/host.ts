@@ -5,7 +5,6 @@
  */
 import type { ConclaveError } from "../rules/errors.js";
 import type { StorageUseEvent } from "../rules/events.js";
-import type { SeedVault } from "./browser/seed_vault.js";
 
 /** A row's key. Numbers sort before strings, and a prefix before a longer key. */
 export type Key = readonly (string | number)[];
@@ -133,3 +132,19 @@ export interface FileHost extends PlatformHost {
   readonly memory: PlatformHost;
   isInMemory(name: string): boolean;
 }
+
+/**
+ * Converts a seed to the form in which one store keeps it. Both forms are base64url. A host that protects the whole store in
+ * another way may return both unchanged. The caller must hold the store's lock.
+ */
+export interface SeedVault {
+  /** Returns the form to store. Everything that `unwrap` needs is durable by then. */
+  wrap(seed: string): Promise<string>;
+  /** Returns the seed, or `undefined` if its wrapping key is gone. */
+  unwrap(stored: string): Promise<string | undefined>;
+  /** Deletes the wrapping key. */
+  destroy(): Promise<void>;
+}
+
+/** The most tabs one owner serves. */
+export const TABS_MAX = 256;

@@ -8,7 +8,7 @@
 import { GO_TO } from "../rules/push.js";
 import type { Address } from "../rules/types.js";
 import { KeyedQueue } from "../rules/util/keyed_queue.js";
-import type { DescribePost, PostDescription, PushMessageEvent } from "../app/handle_push.js";
+import type { DescribePost, PostDescription, PushMessageEvent } from "./types.js";
 import { firstWithApp, scope, windows } from "./scope.js";
 import type { Unseen } from "./unseen.js";
 

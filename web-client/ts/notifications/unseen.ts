@@ -35,9 +35,16 @@ export interface Unseen {
   readonly hasOthers: boolean;
 }
 
+/** An endpoint, with the parts that read and judge its posts. */
+export interface InboxParts {
+  readonly endpoint: Endpoint;
+  readonly reader: PostReader;
+  readonly judge: Judge;
+}
+
 /** Passes what is new to `show`, and then remembers it. */
 export async function unseenPosts(
-  { endpoint, reader, judge }: { endpoint: Endpoint; reader: PostReader; judge: Judge },
+  { endpoint, reader, judge }: InboxParts,
   show: (unseen: Unseen) => Promise<void>,
 ): Promise<void> {
   const contacts = await endpoint.contacts();

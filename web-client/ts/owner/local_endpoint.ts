@@ -4,14 +4,10 @@
  */
 import { remoteLogger } from "../rules/log/logger.js";
 import { settlementOf } from "../rules/util/settlement.js";
-import type { WasmSource } from "../wasm/source.js";
-import type { Login } from "../deployment/login.js";
-import type { Policy } from "../endpoint/opening/open_options.js";
 import type { Handle } from "../conclave_web_client.js";
 import { fromCore } from "../wasm/core_errors.js";
 import { ConclaveError, hasCode } from "../rules/errors.js";
 import type { Host } from "../hosts/host.js";
-import type { SeedVault } from "../hosts/browser/seed_vault.js";
 import { loadStoreCore } from "../hosts/store_core.js";
 import { sleep } from "../time/timer.js";
 import { INBOX_PAGE_MAX, OWNER_ENDED, type RawDelivery, type Watcher } from "./messages.js";
@@ -35,40 +31,10 @@ import { Sends } from "./sends.js";
 import { untilSettled } from "./settled.js";
 import { sweep } from "./sweep.js";
 import { fetchTimestamp } from "./timestamp.js";
+import type { EndpointSettings } from "./settings.js";
 
 /** How often a closing endpoint checks whether everything is sent. */
 const DRAIN_POLL_MS = 10;
-
-/** The checked options of an endpoint. They can be posted to a worker. */
-export interface EndpointSettings extends Partial<Login> {
-  readonly url: string;
-  /** For a device this is the placeholder `u-new`, until the engine runs and can tell the name that the Registry gave it. */
-  readonly name: string;
-  /** `url` as the store records it. */
-  readonly address: string;
-  readonly confirmAddress: boolean;
-  readonly verifyAll: boolean;
-  /** Whether a page waits to show the store before its check has ended: the option `onReadable`. */
-  readonly readsEarly?: boolean;
-  /** The result of `encodeRegistryKey`. */
-  readonly registryKey: string | undefined;
-  /** The fingerprint of that key. */
-  readonly fingerprint: string | undefined;
-  readonly admissionToken: string | undefined;
-  readonly store: string;
-  /** Whether other tabs may use the store at the same time: the option `share`. */
-  readonly isShared: boolean;
-  /** Which invitations the engine admits, its storage quotas, and whether the agent sleeps. */
-  readonly policy: Policy;
-  /** Only the tab reads this. */
-  readonly asksAboutNewDevices?: boolean;
-  readonly wasm: WasmSource | undefined;
-}
-
-/** The options that the wasm module reads. */
-export interface CoreOptions extends EndpointSettings {
-  readonly vault: SeedVault;
-}
 
 /** What an operation can use. */
 interface Context {

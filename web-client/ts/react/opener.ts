@@ -2,8 +2,7 @@
  * A `Session` opens and reopens the endpoint of a React app, and should know neither React nor the options of `Endpoint.open`. So this file
  * turns the props of `ConclaveProvider` into the two functions that it needs: one opens an endpoint, and one deletes its store.
  */
-import { Endpoint } from "../endpoint/endpoint.js";
-import type { OpenOptions } from "../endpoint/opening/open_options.js";
+import { Endpoint, type OpenOptions } from "../endpoint/endpoint.js";
 import type { StoreOptions } from "../endpoint/opening/store.js";
 import { linkedController } from "../rules/util/abort.js";
 import type { Opener } from "./session.js";

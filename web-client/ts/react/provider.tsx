@@ -13,8 +13,7 @@ import {
   useRef,
   useSyncExternalStore,
 } from "react";
-import type { Endpoint } from "../endpoint/endpoint.js";
-import type { OpenOptions } from "../endpoint/opening/open_options.js";
+import type { Endpoint, OpenOptions } from "../endpoint/endpoint.js";
 import type { AgentAddress, UserAddress } from "../rules/types.js";
 import { openerOf } from "./opener.js";
 import { OPENING, Session, type SessionState } from "./session.js";

@@ -3,6 +3,7 @@
  * parses one.
  */
 import type { AgentAddress, UserAddress } from "./types.js";
+import { ConclaveError } from "./errors.js";
 
 /** The longest user id, in bytes of UTF-8. */
 const USER_ID_BYTES_MAX = 256;
@@ -39,3 +40,8 @@ export function userIdOf(address: unknown): string | undefined {
 /** The user or program that an endpoint speaks for. */
 export const partyOf = (endpoint: { readonly user: UserAddress | undefined; readonly address: AgentAddress }) =>
   endpoint.user ?? endpoint.address;
+
+/** @throws `invalid-address` if plain JavaScript has passed something else. */
+export function checkAgent(agent: AgentAddress): void {
+  if (!isAgent(agent)) throw new ConclaveError("invalid-address", "an agent's address is `agent:NAME`");
+}

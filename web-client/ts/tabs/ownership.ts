@@ -4,10 +4,10 @@
  */
 import type { ConclaveError } from "../rules/errors.js";
 import { Deferred } from "../rules/util/deferred.js";
-import type { Peers } from "../hosts/host.js";
+import { type Peers, TABS_MAX } from "../hosts/host.js";
 import type { LocalEndpoint } from "../owner/local_endpoint.js";
 import { EventBatcher } from "./event_batcher.js";
-import { parse, TABS_MAX, withVersion } from "./protocol.js";
+import { parse, withVersion } from "./protocol.js";
 import { RpcClient } from "./rpc_client.js";
 import { RpcServer } from "./rpc_server.js";
 import { agentField, type Sharing, TOO_MANY_TABS } from "./welcome.js";

@@ -17,9 +17,6 @@ export const PROTOCOL = 11;
 /** The maximum number of open calls per tab, including watches. */
 export const IN_FLIGHT_MAX = 1024;
 
-/** The most tabs one owner serves. */
-export const TABS_MAX = 256;
-
 /** The fields of every message, by its kind. */
 const FIELDS = {
   hello: { tab: "string" },

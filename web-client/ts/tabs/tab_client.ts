@@ -14,7 +14,7 @@ import { RestartLimit } from "../rules/util/restart_limit.js";
 import { settlementOf } from "../rules/util/settlement.js";
 import { backoffMs } from "../rules/util/time.js";
 import type { Channel, Host, Peers } from "../hosts/host.js";
-import { locked } from "../hosts/browser/web_locks.js";
+import { locked } from "../hosts/locked.js";
 import { onResume, onSuspend } from "../hosts/browser/page_lifecycle.js";
 import { isPlatform } from "../hosts/select.js";
 import type { ArgumentsOf, LocalEndpoint, Operation, ResultOf } from "../owner/local_endpoint.js";

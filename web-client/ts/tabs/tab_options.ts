@@ -4,7 +4,8 @@
  */
 import type { Host } from "../hosts/host.js";
 import type { OpeningListener } from "../owner/early_reads.js";
-import { type EndpointSettings, openLocalEndpoint } from "../owner/local_endpoint.js";
+import type { EndpointSettings } from "../owner/settings.js";
+import { openLocalEndpoint } from "../owner/local_endpoint.js";
 import type { Connection } from "../backend/transport/connection.js";
 import type { TabOptions } from "./tab_client.js";
 

@@ -4,8 +4,8 @@
  * the case. This module writes and checks that field.
  */
 import { ConclaveError } from "../rules/errors.js";
-import { locked } from "../hosts/browser/web_locks.js";
-import { TABS_MAX } from "./protocol.js";
+import { locked } from "../hosts/locked.js";
+import { TABS_MAX } from "../hosts/host.js";
 
 /** The settings that all tabs of a store must agree on. */
 interface AgentIdentity {

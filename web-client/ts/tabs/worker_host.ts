@@ -7,7 +7,7 @@ import type { Level, LogRecord } from "../rules/log/logger.js";
 import { fromCore } from "../wasm/core_errors.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { EarlyOffer, OpeningListener } from "../owner/early_reads.js";
-import type { EndpointSettings } from "../owner/local_endpoint.js";
+import type { EndpointSettings } from "../owner/settings.js";
 import { checkToken, type Credential } from "../backend/transport/credential.js";
 import type { HttpSettings } from "../backend/transport/http_options.js";
 import type { OpeningProgress } from "../rules/types.js";

@@ -10,7 +10,7 @@ import type { Endpoint } from "../endpoint/endpoint.js";
 import type { UserAnswer } from "../endpoint/user_registry.js";
 import type { Values } from "../endpoint/values.js";
 import type { Clock } from "../time/clock.js";
-import { idOf, isUserId, looksLikeDevice } from "../rules/addresses.js";
+import { checkAgent, idOf, isUserId, looksLikeDevice } from "../rules/addresses.js";
 import type { Log } from "../rules/log/log.js";
 import { principalOf, userKey } from "../rules/users/principal.js";
 import { ConclaveError, hasCode } from "../rules/errors.js";
@@ -160,9 +160,16 @@ export class Directory {
   }
 
   /** Marks a user's new device as accepted. */
-  async accept(user: UserAddress, agent: AgentAddress): Promise<void> {
+  async accept(agent: AgentAddress): Promise<void> {
+    checkAgent(agent);
+    const user = await this.userOf(agent);
+    if (user === undefined) throw new ConclaveError("unknown-agent", `${agent} is no device`);
     await this.devices(user, Infinity, agent);
     await this.#values.update<DeviceList>(listKey(user), (list) => list && withAccepted(list, agent));
+    // An object has the device's held messages only while their conversation is loaded.
+    this.#endpoint.conversationCache
+      ?.load(agent)
+      .catch(this.#log.onFailure("loading a conversation", { conversation: agent }));
   }
 
   /** Ends a device of this endpoint's user at the Registry. */

@@ -10,6 +10,7 @@ import type { Log } from "../../rules/log/log.js";
 import type { Change, Database, Decide, Host, Key, Row } from "../../hosts/host.js";
 import { rowAt, rowsWithPrefix } from "../../hosts/lookups.js";
 import type { Bytes } from "../../rules/util/bytes.js";
+import { cacheDatabase } from "../../hosts/store_databases.js";
 
 /** Beyond either limit, the files that were used least recently are evicted. */
 export const CACHE_MAX = { bytes: 256 << 20, files: 1_000 };
@@ -31,9 +32,6 @@ interface CachedFile {
 
 /** The index as it is stored, in JSON. */
 type StoredIndex = readonly (readonly [digest: string, bytes: number])[];
-
-/** The name of the database of a store's files. */
-export const cacheDatabase = (store: string): string => `${store} files`;
 
 const pieceCount = (bytes: number): number => Math.ceil(bytes / PIECE_BYTES);
 

@@ -17,7 +17,8 @@ import {
   type TimestampLine,
 } from "../../rules/evidence/certified.js";
 import { sleepOrThrow } from "../../time/timer.js";
-import { exportHistory, readLines, type SnapshotEnd } from "./history.js";
+import type { SignedHeads } from "../../wasm/results.js";
+import { exportHistory, readLines } from "./history.js";
 import { type Exporter, usersOf } from "./member_users.js";
 
 /** How to export a conversation. */
@@ -49,17 +50,6 @@ export interface ExportedHistory extends Blob {
   readonly timestamp: string | undefined;
   /** One sentence for each thing that was asked for and is not in the file. The file verifies without them. */
   readonly missing: readonly string[];
-}
-
-/**
- * The signed lines that say where a history ends: this agent's `ending`, and the other members' `confirmations`. `src/endpoint/ending.rs`
- * is the other side.
- */
-export interface SignedHeads extends SnapshotEnd {
-  readonly ending: string;
-  readonly confirmations: readonly string[];
-  /** The ids of members that signed a record which this agent does not have. */
-  readonly differing: readonly string[];
 }
 
 const WITHIN_MS_MAX = 3_600_000;

@@ -12,6 +12,7 @@ import {
   entryOf,
   readDescriptor,
 } from "../../rules/evidence/certified.js";
+import type { Cursor, SnapshotEnd } from "../../wasm/results.js";
 
 /** The default number of posts per page. */
 const HISTORY_PAGE_DEFAULT = 50;
@@ -44,12 +45,6 @@ export interface HistoryPage {
   readonly next: string | undefined;
 }
 
-/**
- * A position in a history: the number of posts and of re-anchors before it. A *re-anchor* is an item with which the members agree to
- * continue the history after the backend was restored.
- */
-type Cursor = readonly [records: number, reanchors: number];
-
 type Caller = Pick<EndpointClient, "call">;
 
 /** Which page to read. `src/endpoint/history.rs` is the other side. */
@@ -73,12 +68,6 @@ export interface Lines extends PageHead {
   /** The line that names the conversation and its members. */
   readonly descriptor: string;
   readonly items: readonly string[];
-}
-
-/** The end of a history at its first read. A history only grows, so no data has to be copied. */
-export interface SnapshotEnd {
-  readonly end: Cursor;
-  readonly head: string | null;
 }
 
 interface Snapshot extends SnapshotEnd {

@@ -4,13 +4,15 @@
  * the worker or tab that runs the engine.
  */
 import { errorFields } from "../../rules/log/line.js";
-import type { InvitationOptions, Policy } from "./open_options.js";
+import type { Policy } from "../../owner/settings.js";
+import type { InvitationOptions } from "./open_options.js";
 import { optionCheck } from "../../rules/util/options.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { Address, AgentAddress, Invitation, UserAddress } from "../../rules/types.js";
 import { idOf, isAgent, isUser, userIdOf } from "../../rules/addresses.js";
 import { principalOf } from "../../rules/users/principal.js";
+import type { RawInvitation } from "../../wasm/results.js";
 
 /** The most calls of the `accept` function that run at once. */
 const DECISIONS_MAX = 8;
@@ -22,9 +24,6 @@ const checkQuotaBytes = optionCheck<NonNullable<InvitationOptions["quotaBytes"]>
   { known: true, stranger: true, allStrangers: true },
   (message) => invalidOptions(`in \`quotaBytes\`, ${message}`),
 );
-
-/** An invitation as a plain value. */
-export type RawInvitation = Omit<Invitation, "preview" | "devicesOf">;
 
 /** @throws `invalid-options` */
 export function parsePolicy({ accept = "all", known = [], quotaBytes, sleeps = false }: InvitationOptions): Policy {

@@ -7,9 +7,9 @@ import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { Host } from "../../hosts/host.js";
 import { checkPassphrase, packStore, readMovedAgent, unpackStore } from "../../hosts/keys/move.js";
 import { selectHost } from "../../hosts/select.js";
-import type { EndpointSettings } from "../../owner/local_endpoint.js";
+import type { EndpointSettings } from "../../owner/settings.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
-import type { ArriveOptions, OpenOptions } from "./open_options.js";
+import type { OpeningOptions } from "./open_options.js";
 import { abortable } from "../../rules/util/abort.js";
 import { identify } from "../../deployment/deployment.js";
 import { connectionOf } from "./opening.js";
@@ -32,11 +32,11 @@ export async function moveAgent(
 }
 
 /** Creates the store of a moved agent, and returns the options that open it. */
-export async function unpackAgent(
+export async function unpackAgent<Opened>(
   file: Blob | BufferSource,
   passphrase: string,
-  options: ArriveOptions,
-): Promise<OpenOptions> {
+  options: Partial<OpeningOptions<Opened>>,
+): Promise<OpeningOptions<Opened>> {
   const [host, named] = selectHost(options);
   const { backend, url, signal, credential, headers, fetch } = options;
   // A stranger's file could name any server.
@@ -45,11 +45,10 @@ export async function unpackAgent(
   }
   const moved = await abortable(readMovedAgent(file, passphrase), signal);
   const name = moved.agent.agent_name;
-  if (((options as Partial<OpenOptions>).name ?? name) !== name)
-    throw invalidOptions(`the file has the agent ${name}: leave out \`name\``);
+  if ((options.name ?? name) !== name) throw invalidOptions(`the file has the agent ${name}: leave out \`name\``);
   const address = backend === undefined ? (url ?? moved.url) : url;
   // The caller has chosen this agent for this address. The server had no say in that.
-  const opening = { confirmAddress: true, ...options, name, url: address } as OpenOptions;
+  const opening = { confirmAddress: true, ...options, name, url: address } as OpeningOptions<Opened>;
   const connection = connectionOf(opening);
   await unpackStore(
     host,

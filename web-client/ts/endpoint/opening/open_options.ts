@@ -1,5 +1,4 @@
 /** Everything that an app can pass to `Endpoint.open`. JavaScript ignores a misspelt option in silence, so this also checks their names. */
-import type { Endpoint } from "../endpoint.js";
 import type { Logger } from "../../rules/log/logger.js";
 import type { AgentAddress, Invitation, Ed25519Jwk, OpeningProgress, UserAddress } from "../../rules/types.js";
 import { type Names, optionCheck } from "../../rules/util/options.js";
@@ -31,14 +30,12 @@ export type DeploymentOptions =
       readonly fetch?: never;
     };
 
-/** How to open an endpoint. */
-export type OpenOptions = DeploymentOptions & EndpointOptions;
+/** `OpenOptions` for the files in this folder, which lie below the class `Endpoint` and so cannot name it. `Opened` stands for it. */
+export type OpeningOptions<Opened = never> = DeploymentOptions &
+  SetupOptions & { readonly onReadable?: (endpoint: Opened) => void };
 
-/** The options of `Endpoint.arrive`: those of `Endpoint.open`. The file gives the name, and the default for `url`. */
-export type ArriveOptions = Partial<DeploymentOptions> & Omit<EndpointOptions, "name" | "user">;
-
-/** The options of `Endpoint.open`, apart from those that select the deployment. */
-export interface EndpointOptions extends InvitationOptions {
+/** Which agent is opened, where it is stored, and how it runs. */
+export interface SetupOptions extends InvitationOptions {
   /**
    * The agent's name. It is registered at first use and belongs to this store's key from then on.
    *
@@ -127,16 +124,6 @@ export interface EndpointOptions extends InvitationOptions {
   /** Called with the progress of opening, which takes a while if every signature of a long history is verified. */
   readonly onOpening?: (progress: OpeningProgress) => void;
   /**
-   * Called with the endpoint while its store is still being checked, so that a page can show `conversations` and a
-   * `conversation` at once. They have only certified posts until the check ends, and no unread marks or invitations.
-   *
-   * Calls that would sign or change anything wait until the endpoint is open. If `Endpoint.open` rejects, the rows give way to its error. Otherwise it
-   * resolves with the same endpoint.
-   *
-   * It is not called if there is no post to show, if another tab has the store open, or with `verifyAll` or `readOnly`.
-   */
-  readonly onReadable?: (endpoint: Endpoint) => void;
-  /**
    * Where the wasm module is, when the bundler does not keep `conclave_web_client_bg.wasm` beside this module. Outside a
    * browser, a string may be a path.
    */
@@ -183,18 +170,7 @@ export interface InvitationOptions {
   readonly sleeps?: boolean;
 }
 
-/** The part of the options that the engine needs; `src/endpoint/invitations.rs` reads it. */
-export interface Policy {
-  readonly admitsAll: boolean;
-  /** Whether `accept` is a function. */
-  readonly hasRule: boolean;
-  readonly knownBytes: number | undefined;
-  readonly strangerBytes: number | undefined;
-  readonly allStrangersBytes: number | undefined;
-  readonly sleeps: boolean;
-}
-
-const OPEN: Names<OpenOptions> = {
+const OPEN: Names<OpeningOptions> = {
   name: true,
   user: true,
   readOnly: true,
@@ -229,4 +205,4 @@ const OPEN: Names<OpenOptions> = {
  *
  * @internal
  */
-export const checkOpenOptions = optionCheck<OpenOptions>(OPEN);
+export const checkOpenOptions = optionCheck<OpeningOptions>(OPEN);

@@ -5,13 +5,12 @@
 import { settlementOf } from "../../rules/util/settlement.js";
 import { createLog } from "../log.js";
 import { loadCore } from "../../wasm/core.js";
-import type { Endpoint } from "../endpoint.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import { browser } from "../../hosts/browser/browser.js";
 import type { Host } from "../../hosts/host.js";
 import { isPlatform, selectHost } from "../../hosts/select.js";
 import type { EarlyOffer, OpeningListener } from "../../owner/early_reads.js";
-import type { EndpointSettings } from "../../owner/local_endpoint.js";
+import type { EndpointSettings } from "../../owner/settings.js";
 import { settingsFor, tabOptions } from "../../tabs/tab_options.js";
 import { parseExpectedKey } from "../../rules/evidence/fingerprint.js";
 import { storeDeleted } from "../../tabs/call_errors.js";
@@ -19,7 +18,7 @@ import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import { TabClient } from "../../tabs/tab_client.js";
 import { cleartextProblem } from "../../backend/transport/cleartext.js";
 import { Connection, CONNECTION } from "../../backend/transport/connection.js";
-import type { OpenOptions } from "./open_options.js";
+import type { OpeningOptions } from "./open_options.js";
 import type { OpeningProgress } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";
 import { Deferred } from "../../rules/util/deferred.js";
@@ -41,10 +40,24 @@ import { ReadOnlyClient, readOnlyOptions } from "./read_only.js";
 /** Asks the Registry to make the name of a new device. */
 const NEW_DEVICE = "u-new";
 
-type Create = (host: Host, settings: EndpointSettings, client: EndpointClient, connection: Connection) => Endpoint;
+/** What opening needs to know of the endpoint that it returns. */
+interface Named {
+  readonly name: string;
+  readonly address: string;
+}
+
+type Create<Opened> = (
+  host: Host,
+  settings: EndpointSettings,
+  client: EndpointClient,
+  connection: Connection,
+) => Opened;
 
 /** See `Endpoint.open`. `create` runs as soon as the store can be read or has an owner, so that the endpoint misses no event. */
-export async function openEndpoint(options: OpenOptions, create: Create): Promise<Endpoint> {
+export async function openEndpoint<Opened extends Named>(
+  options: OpeningOptions<Opened>,
+  create: Create<Opened>,
+): Promise<Opened> {
   if (typeof options !== "object" || options === null) throw invalidOptions("there are no options");
   const { credential, readOnly = false } = options;
   if (typeof readOnly !== "boolean") throw invalidOptions("`readOnly` is not a boolean");
@@ -62,13 +75,13 @@ export async function openEndpoint(options: OpenOptions, create: Create): Promis
       throw (cause = thrown);
     }
   };
-  return join({ ...options, credential: watched } as OpenOptions, create).catch((thrown: unknown) => {
+  return join({ ...options, credential: watched } as typeof options, create).catch((thrown: unknown) => {
     if (!(thrown instanceof ConclaveError && thrown.code === "credential-failed")) throw thrown;
     throw new ConclaveError(thrown.code, thrown.message, { cause, retryable: true });
   });
 }
 
-async function join(options: OpenOptions, create: Create): Promise<Endpoint> {
+async function join<Opened extends Named>(options: OpeningOptions<Opened>, create: Create<Opened>): Promise<Opened> {
   const { name, user, newDevices = "accept", admissionToken, storageName, share, signal, wasm } = options;
   // The lines get their name below, because a device learns it from its login.
   let log = createLog(options.logger);
@@ -138,10 +151,10 @@ async function join(options: OpenOptions, create: Create): Promise<Endpoint> {
     waitsForRoom: host === browser,
   });
   const opened = client.opened(signal);
-  const endpointOf = (registered: string, through: EndpointClient): Endpoint =>
+  const endpointOf = (registered: string, through: EndpointClient): Opened =>
     create(host, { ...settings, name: registered }, through, connection);
 
-  const finish = async (early?: Endpoint): Promise<Endpoint> => {
+  const finish = async (early?: Opened): Promise<Opened> => {
     await opened;
     try {
       const registered = name ?? (await client.call("name", [], signal));
@@ -180,7 +193,7 @@ async function join(options: OpenOptions, create: Create): Promise<Endpoint> {
 }
 
 /** Returns the connection of the `backend` option, or creates a new connection. */
-export function connectionOf({ url, backend, credential, credentials, headers, fetch }: OpenOptions): Connection {
+export function connectionOf({ url, backend, credential, credentials, headers, fetch }: OpeningOptions): Connection {
   if (backend !== undefined) {
     for (const [option, value] of Object.entries({ url, credential, credentials, headers, fetch })) {
       if (value !== undefined)

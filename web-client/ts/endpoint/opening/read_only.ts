@@ -9,8 +9,8 @@ import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { ConnectionEvent } from "../../rules/events.js";
 import type { Level } from "../../rules/log/logger.js";
 import { loginOf } from "../../deployment/login.js";
-import type { OpenOptions } from "./open_options.js";
-import { cacheDatabase } from "../files/cache.js";
+import type { OpeningOptions } from "./open_options.js";
+import { cacheDatabase } from "../../hosts/store_databases.js";
 import type { Database, Host } from "../../hosts/host.js";
 import { MemoryDatabase } from "../../hosts/memory_database.js";
 import { NO_PEERS } from "../../hosts/no_peers.js";
@@ -53,7 +53,10 @@ const refusal = (): ConclaveError =>
  *
  * @throws `not-found` if there is no such store.
  */
-export async function readOnlyOptions(options: OpenOptions, url: string): Promise<OpenOptions> {
+export async function readOnlyOptions<Opened>(
+  options: OpeningOptions<Opened>,
+  url: string,
+): Promise<OpeningOptions<Opened>> {
   const { name, user } = options;
   if (name === undefined && user === undefined) throw invalidOptions("`readOnly` needs `user` or `name`");
   const owner = name ?? (await loginOf(user)).principalId;
@@ -67,7 +70,13 @@ export async function readOnlyOptions(options: OpenOptions, url: string): Promis
   const kept = { name, user, registryKey, newDevices, verifyAll, logger, signal, onOpening, wasm };
   const fetch = () => Promise.reject(refusal());
   // A new address needs confirming only because it would see the agent's signed token, and nothing is sent here.
-  return { ...kept, url, fetch, confirmAddress: true, [HOST]: snapshotHost(host, store, snapshot) } as OpenOptions;
+  return {
+    ...kept,
+    url,
+    fetch,
+    confirmAddress: true,
+    [HOST]: snapshotHost(host, store, snapshot),
+  } as OpeningOptions<Opened>;
 }
 
 /** A host that reads the key and the kept files of `store` at `host`, and writes nothing there. */

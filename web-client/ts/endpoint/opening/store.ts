@@ -2,7 +2,7 @@
  * Some tasks, such as deleting or inspecting a store, must work even if its endpoint cannot open. The static methods of `Endpoint`
  * call {@link Store} for them, and document each step.
  */
-import { checkOpenOptions, type EndpointOptions } from "./open_options.js";
+import { checkOpenOptions } from "./open_options.js";
 import { throwFromCore } from "../../wasm/core_errors.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { Host } from "../../hosts/host.js";
@@ -17,37 +17,25 @@ import type { Credential } from "../../backend/transport/credential.js";
 import type { HttpOptions } from "../../backend/transport/http_options.js";
 import { connectTo, fetchIdentifier, identify, storedAddress } from "../../deployment/deployment.js";
 import { findLogin, loginOf } from "../../deployment/login.js";
+import type { StoreInspection } from "../../wasm/results.js";
+import type { WasmSource } from "../../wasm/source.js";
+import type { UserAddress } from "../../rules/types.js";
 
 /**
  * Selects a store: by `url` and `name`, by `url` and `user`, by `storageName`, or by its file. With only `url`, it is the store of
  * the user who is logged in. A store in memory needs `store`, and `url` or `storageName`.
  */
-export type StoreOptions = Pick<EndpointOptions, "wasm" | "confirmAddress"> &
-  (
-    | (HttpOptions &
-        Pick<EndpointOptions, "name" | "user"> & {
-          readonly url: string | URL;
-          readonly credential?: Credential;
-          readonly storageName?: undefined;
-        })
-    | { readonly storageName: string }
-    | { readonly store: string | URL }
-  );
-
-/** What opening a store would do. */
-export type StoreInspection =
-  /** Create the store, because it does not exist. */
-  | "create"
-  /** Open it as it is. */
-  | "reopen"
-  /** Back it up and migrate it to this release's layout. */
-  | "migrate"
-  /** Fail with this code and leave the store unchanged. */
-  | "newer-schema"
-  | "pre-reset"
-  | "incompatible"
-  | "moved"
-  | "agent-lost";
+export type StoreOptions = { readonly wasm?: WasmSource; readonly confirmAddress?: boolean } & (
+  | (HttpOptions & {
+      readonly name?: string;
+      readonly user?: UserAddress | undefined;
+      readonly url: string | URL;
+      readonly credential?: Credential;
+      readonly storageName?: undefined;
+    })
+  | { readonly storageName: string }
+  | { readonly store: string | URL }
+);
 
 /** One agent's store, which need not exist. */
 export interface Store {

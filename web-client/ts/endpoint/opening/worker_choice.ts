@@ -6,16 +6,16 @@ import { startDedicated, startShared } from "../../worker_starters.js";
 import { compileCore } from "../../wasm/core.js";
 import { ConclaveError, hasCode, invalidOptions } from "../../rules/errors.js";
 import type { OpeningListener } from "../../owner/early_reads.js";
-import type { EndpointSettings } from "../../owner/local_endpoint.js";
+import type { EndpointSettings } from "../../owner/settings.js";
 import { runInWorker, type RunningWorker, watchEarly, type WorkerChoice } from "../../tabs/worker_host.js";
 import { parseHttpOptions } from "../../backend/transport/http_options.js";
-import type { OpenOptions } from "./open_options.js";
+import type { OpeningOptions } from "./open_options.js";
 import { isUrl } from "../../rules/util/kinds.js";
 
 type WorkerStarter = (settings: EndpointSettings, log: Log, signal: AbortSignal) => Promise<RunningWorker | undefined>;
 
 /** Returns the function that starts a worker, or `undefined` if the endpoint should run in this context. */
-export function workerStarter(options: OpenOptions, onOpening: OpeningListener): WorkerStarter | undefined {
+export function workerStarter(options: OpeningOptions, onOpening: OpeningListener): WorkerStarter | undefined {
   const { worker, credential, wasm } = options;
   if (worker === undefined) return defaultStarter(options, onOpening);
   if (worker === false) return undefined;
@@ -51,7 +51,7 @@ export function workerStarter(options: OpenOptions, onOpening: OpeningListener):
  * Uses a dedicated worker if a page can start one. The page compiles the module and posts it. So all its endpoints share one
  * download, and the page can take over without the network.
  */
-function defaultStarter(options: OpenOptions, onOpening: OpeningListener): WorkerStarter | undefined {
+function defaultStarter(options: OpeningOptions, onOpening: OpeningListener): WorkerStarter | undefined {
   if (!("document" in globalThis) || typeof Worker === "undefined" || conflictWithWorker(options) !== undefined)
     return undefined;
   const http = parseHttpOptions(options);
@@ -71,7 +71,7 @@ function defaultStarter(options: OpenOptions, onOpening: OpeningListener): Worke
 }
 
 /** Explains which option rules out a worker, if one does. */
-function conflictWithWorker({ backend, fetch, share }: OpenOptions): string | undefined {
+function conflictWithWorker({ backend, fetch, share }: OpeningOptions): string | undefined {
   if (backend !== undefined) return "a worker has a connection of its own: give it `url` and not `backend`";
   if (fetch !== undefined)
     return "`fetch` cannot be passed to a worker: use `headers` and `credentials`, or replace `fetch` in a worker of your own";

@@ -6,21 +6,10 @@ import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import { errorFields } from "../../rules/log/line.js";
 import type { Log } from "../../rules/log/log.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
-import type { Content, SendOptions, SentPost } from "../../rules/types.js";
+import type { SendOptions, SentPost } from "../../rules/types.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import { encodeContent, LONE_SURROGATE } from "../../rules/content/encode.js";
-
-/**
- * A post that this agent sent under a key.
- * @inline
- */
-export interface KeyedPost {
-  readonly postId: string;
-  /** Pass it to `sendOnce` again to wait for the post. */
-  readonly content: Content;
-  /** `false` while the post is still on its way. */
-  readonly isCertified: boolean;
-}
+import type { KeyedPost } from "../../wasm/results.js";
 
 /** @internal */
 export async function send(

@@ -5,22 +5,9 @@
  */
 import { ConclaveError } from "../../rules/errors.js";
 import { fromBase64url, toBase64url } from "../../rules/util/base64url.js";
-import type { Host } from "../host.js";
+import type { Host, SeedVault } from "../host.js";
 import { canStore } from "./indexed_db.js";
 import { singleRow } from "../rows.js";
-
-/**
- * Converts a seed to the form in which one store keeps it. Both forms are base64url. A host that protects the whole store in
- * another way may return both unchanged. The caller must hold the store's lock.
- */
-export interface SeedVault {
-  /** Returns the form to store. Everything that `unwrap` needs is durable by then. */
-  wrap(seed: string): Promise<string>;
-  /** Returns the seed, or `undefined` if its wrapping key is gone. */
-  unwrap(stored: string): Promise<string | undefined>;
-  /** Deletes the wrapping key. */
-  destroy(): Promise<void>;
-}
 
 const NONCE_BYTES = 12;
 /** The name of the only table, and the key of its only row. */

@@ -5,6 +5,7 @@
 import { ConclaveError } from "../../rules/errors.js";
 import { startTimer } from "../../time/timer.js";
 import { onSuspend } from "./page_lifecycle.js";
+import { locked } from "../locked.js";
 
 /**
  * Acquires a lock and returns its release function. The lock is also released when the page is suspended. Rejects with the signal's
@@ -63,11 +64,6 @@ export const storeLockName = (store: string): string => `conclave/${store}`;
 
 /** The name of the lock that a page's worker holds while it runs. */
 export const workerLockName = (page: string): string => `${page}/worker`;
-
-/** Creates the error for a store that another context has locked. */
-export function locked(how = "another page, worker or process has this agent's store open"): ConclaveError {
-  return new ConclaveError("store-locked", how, { retryable: true });
-}
 
 function unavailable(cause: unknown): ConclaveError {
   return new ConclaveError(

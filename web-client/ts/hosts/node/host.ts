@@ -9,7 +9,7 @@ import os from "node:os";
 import path from "node:path";
 import process from "node:process";
 import type { FileHost } from "../host.js";
-import { locked } from "../browser/web_locks.js";
+import { locked } from "../locked.js";
 import { SqliteDatabase } from "./database.js";
 import { retryPause, tryLock } from "./lock.js";
 import { inFile } from "./medium.js";

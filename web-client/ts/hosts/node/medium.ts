@@ -1,7 +1,7 @@
 /** A SQLite database in memory is opened, replaced and closed differently from one in a file. `Medium` hides that from `database.ts`. */
 import fs from "node:fs";
 import type { DatabaseSync } from "node:sqlite";
-import { locked } from "../browser/web_locks.js";
+import { locked } from "../locked.js";
 import { closeToOthers, removeIfEmpty } from "./private_file.js";
 import { loadSqlite, openPrivately } from "./sqlite.js";
 

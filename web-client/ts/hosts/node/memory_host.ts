@@ -3,7 +3,7 @@
  * lasts until `reset` or the end of the process, so an agent that is opened again still has the key of its name.
  */
 import type { PlatformHost } from "../host.js";
-import { locked } from "../browser/web_locks.js";
+import { locked } from "../locked.js";
 import { SqliteDatabase } from "./database.js";
 import { InMemory } from "./medium.js";
 import { MemoryPeers } from "./memory_peers.js";

@@ -7,9 +7,8 @@
 import net from "node:net";
 import process from "node:process";
 import { setTimeout } from "node:timers/promises";
-import type { Channel, Peers } from "../host.js";
-import { locked } from "../browser/web_locks.js";
-import { TABS_MAX } from "../../tabs/protocol.js";
+import { type Channel, type Peers, TABS_MAX } from "../host.js";
+import { locked } from "../locked.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { listen, readAddress, removeAddress } from "./address.js";
 import { readFrames, writeFrame } from "./frames.js";

@@ -5,7 +5,7 @@
 import process from "node:process";
 import type { DatabaseSync } from "node:sqlite";
 import { ConclaveError } from "../../rules/errors.js";
-import { locked } from "../browser/web_locks.js";
+import { locked } from "../locked.js";
 import { preparePrivately } from "./private_file.js";
 
 /**
