@@ -16,7 +16,12 @@ export const PUBLISHED = ENTRY_POINTS.filter(([name]) => !/\/(cloudflare|service
 
 /** The site's one copy of React. The client's entry `react.js` and the demo both import it. */
 const REACT = "/client/react_library.js";
-export const REACT_ALIASES = { react: REACT, "react-dom": REACT, "react-dom/client": REACT };
+export const REACT_ALIASES = {
+  react: REACT,
+  "react/jsx-runtime": REACT,
+  "react-dom": REACT,
+  "react-dom/client": REACT,
+};
 
 /** The script that the client starts in a worker. No other script runs there, so it needs no chunks. */
 const WORKER_SCRIPT = "conclave_worker.js";
@@ -63,6 +68,7 @@ async function buildReact(site) {
     /^(use[A-Z]|create|memo$|Fragment$)/.test(name),
   );
   const contents = `export { ${names} } from "react";
+    export { jsx, jsxs } from "react/jsx-runtime";
     export { flushSync } from "react-dom";
     export { createRoot } from "react-dom/client";`;
   const stdin = { contents, resolveDir: inCheckout(".") };

@@ -1,7 +1,7 @@
 import type { Address, Endpoint } from "@conclave/client";
 import { conversation } from "@conclave/client/app";
 import { Chat, type ChatProps, type Row } from "@conclave/client/react";
-import { createElement as h, type ReactNode } from "react";
+import type { ReactNode } from "react";
 
 import { element } from "../shared/dom.js";
 import { showFailure } from "./alert.js";
@@ -41,9 +41,9 @@ export class ConversationPane {
       autoFocus: true,
       verifyUrl: "/verify/",
       words: { ...wordsFor(endpoint.name), ...(experiments && { beginning: PLAYGROUND }) },
-      children: h(Embedded, { elements: buttons }),
-      footer: h(Embedded, { elements: this.#footer(experiments) }),
-      renderDetails: (row) => h(Proof, { endpoint, address, entry: row.entry }),
+      children: <Embedded elements={buttons} />,
+      footer: <Embedded elements={this.#footer(experiments)} />,
+      renderDetails: (row) => <Proof endpoint={endpoint} address={address} entry={row.entry} />,
       renderAfter: (row) => this.#remarksAfter(row),
     };
     if (experiments === undefined) return;
@@ -57,12 +57,12 @@ export class ConversationPane {
   }
 
   chat(): ReactNode {
-    return h(Chat, this.#props);
+    return <Chat {...this.#props} />;
   }
 
   #remarksAfter({ key }: Row): ReactNode {
     const elements = this.#remarks.get(key);
-    return elements && h(Embedded, { elements });
+    return elements && <Embedded elements={elements} />;
   }
 
   #footer(experiments: Experiments | undefined): HTMLElement[] {

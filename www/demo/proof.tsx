@@ -1,6 +1,6 @@
 import type { Address, Endpoint, HistoryEntry } from "@conclave/client";
 import { type ExportVerification, type SignerEntry, verify } from "@conclave/client/verify";
-import { createElement as h, type ReactNode, useMemo } from "react";
+import { type ReactNode, useState } from "react";
 
 import { nameOf } from "./addresses.js";
 import { action } from "./controls.js";
@@ -14,15 +14,21 @@ interface ProofProps {
 }
 
 /** Shows a post's hashes and signatures, and a button that verifies them as a third party would. */
-export function Proof({ endpoint, address, entry }: ProofProps): ReactNode {
+export function Proof({ entry, ...rest }: ProofProps): ReactNode {
+  const waiting = "The proof appears when enough members have signed and stored this post.";
+  return (
+    <div className="proof">{entry ? <CertifiedProof key={entry.recordHash} entry={entry} {...rest} /> : waiting}</div>
+  );
+}
+
+function CertifiedProof({ endpoint, address, entry }: ProofProps & { readonly entry: HistoryEntry }): ReactNode {
   async function check({ postId, author }: HistoryEntry): Promise<ExportVerification> {
     const { file } = await endpoint.proof(address, postId, { author });
     return verify(file, await endpoint.registryKey(), { excerpt: true });
   }
   // Drawing it again for a late signature would lose the focus and the verdict.
-  const elements = useMemo(() => entry && proof(entry, () => check(entry)), [entry?.recordHash]);
-  const waiting = "The proof appears when enough members have signed and stored this post.";
-  return h("div", { className: "proof" }, elements ? h(Embedded, { elements }) : waiting);
+  const [elements] = useState(() => proof(entry, () => check(entry)));
+  return <Embedded elements={elements} />;
 }
 
 function proof(entry: HistoryEntry, check: () => Promise<ExportVerification>): readonly HTMLElement[] {

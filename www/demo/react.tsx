@@ -1,22 +1,23 @@
 /** The demo builds its pages with the DOM, and shows the package's React components in them. These two functions join both ways. */
 import type { Endpoint } from "@conclave/client";
 import { ConclaveProvider } from "@conclave/client/react";
-import { createElement as h, type ReactNode, useCallback } from "react";
+import { type ReactNode, useCallback } from "react";
 import { flushSync } from "react-dom";
-import { createRoot } from "react-dom/client";
+import { createRoot, type Root } from "react-dom/client";
 
 /** Returns the function that draws components into `place`, at once. They go when the endpoint ends. */
 export function drawIn(place: HTMLElement, endpoint: Endpoint): (components: ReactNode) => void {
-  let root: ReturnType<typeof createRoot> | undefined = createRoot(place);
+  let root: Root | undefined = createRoot(place);
   void endpoint.closed.then(() => {
     root?.unmount();
     root = undefined;
   });
-  return (components) => flushSync(() => root?.render(h(ConclaveProvider, { endpoint }, components)));
+  return (components) =>
+    flushSync(() => root?.render(<ConclaveProvider endpoint={endpoint}>{components}</ConclaveProvider>));
 }
 
 /** Shows elements of the DOM inside a component. Keep the identity of the list. */
 export function Embedded({ elements }: { readonly elements: readonly Node[] }): ReactNode {
   const ref = useCallback((place: HTMLElement | null) => place?.replaceChildren(...elements), [elements]);
-  return h("div", { ref, className: "embedded" });
+  return <div ref={ref} className="embedded" />;
 }

@@ -1,7 +1,7 @@
 import type { Address, Endpoint } from "@conclave/client";
 import { conversation, conversations } from "@conclave/client/app";
 import { ConversationList } from "@conclave/client/react";
-import { createElement as h, type ReactNode } from "react";
+import type { ReactNode } from "react";
 
 import { element, setText } from "../shared/dom.js";
 import { parseOthers } from "./addresses.js";
@@ -115,7 +115,7 @@ export class Room {
   #draw(): void {
     const onSelect = (address: Address) => this.#show(conversation(this.#endpoint, address).address);
     const words = { ...wordsFor(this.#endpoint.name), noConversations: "No conversations yet." };
-    this.#drawList(h(ConversationList, { selected: this.#shown?.address, onSelect, words }));
+    this.#drawList(<ConversationList selected={this.#shown?.address} onSelect={onSelect} words={words} />);
     this.#drawChat(this.#shown?.chat());
   }
 

@@ -12,10 +12,8 @@ const root = fileURLToPath(new URL("../../", import.meta.url));
 const scratch = path.join(root, "target/api");
 const isCheck = process.argv.includes("--check");
 
-/** What the declarations import from outside the package. The report shows only these names. */
-const PEERS = `
-  declare module "react" { export type ReactNode = unknown; }
-  declare module "cloudflare:workers" { export class DurableObject<Env> { protected env: Env; } }`;
+/** Cloudflare's own types clash with those of the DOM, and the report shows only this name. */
+const PEERS = `declare module "cloudflare:workers" { export class DurableObject<Env> { protected env: Env; } }`;
 
 const manifest = path.join(root, "target/client-package/package.json");
 // API Extractor reads one entry point. This one has a namespace for each of ours, so that a type which they share appears once.

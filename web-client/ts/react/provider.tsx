@@ -3,16 +3,7 @@
  * `session.ts` manages the endpoint's lifecycle.
  */
 import { invalidOptions } from "../rules/errors.js";
-import {
-  createContext,
-  createElement,
-  type ReactNode,
-  useContext,
-  useEffect,
-  useMemo,
-  useRef,
-  useSyncExternalStore,
-} from "react";
+import { createContext, type ReactNode, useContext, useEffect, useMemo, useRef, useSyncExternalStore } from "react";
 import type { Endpoint, OpenOptions } from "../endpoint/endpoint.js";
 import type { AgentAddress, UserAddress } from "../rules/types.js";
 import { openerOf } from "./opener.js";
@@ -69,7 +60,7 @@ export function ConclaveProvider(props: ConclaveProviderProps): ReactNode {
     session.start();
     return () => session.stop();
   }, [session]);
-  return createElement(SessionContext.Provider, { value: session }, props.children);
+  return <SessionContext.Provider value={session}>{props.children}</SessionContext.Provider>;
 }
 
 /** The provider's session, without a subscription to its state. @internal */

@@ -2,22 +2,23 @@
  * A chat that can become evidence must show all that a post says, and sign only what its user has seen. Each app would get that wrong in
  * its own way. So `<Chat>` shows a conversation for the app. This file arranges its parts.
  */
-import { createElement as h, type ReactNode, useId } from "react";
+import { type ReactNode, useId } from "react";
 import type { Address, AgentAddress } from "../../rules/types.js";
 import { isOwn, partiesOf, signersNeeded } from "../../conversations/rules/membership.js";
 import type { Row } from "../../conversations/rules/types.js";
 import { useConnection, useReadable, useSession } from "../provider.js";
 import { useConversation } from "../use_conversations.js";
 import { Composer } from "./composer.js";
-import { useExport } from "./export.js";
+import { ExportPanel, useExport } from "./export.js";
+import { Faces, Names } from "./names.js";
 import { Notices, useWarnings } from "./notices.js";
 import { type ChatAppearance, type Presenter, usePresenter } from "./presenter.js";
 import { withStyles } from "./styles.js";
 import { noticesOf, offersBlock, writingOf } from "./rules/notices.js";
 import { hasHistory } from "./rules/post.js";
-import { alertOf, button, useTask } from "./task.js";
+import { Alert, Button, useTask } from "./task.js";
 import { Timeline } from "./timeline.js";
-import { useReading } from "./use_read_progress.js";
+import { useReadProgress } from "./use_read_progress.js";
 
 /** The props of {@link Chat}. */
 export interface ChatProps extends ChatAppearance {
@@ -55,12 +56,19 @@ export function Chat(props: ChatProps): ReactNode {
   const show = usePresenter(props);
   const { words } = show;
   const [{ error }, { lastAddress: own }] = useSession((state) => state);
-  // With this key, nothing passes from one conversation to the next.
-  const content =
-    address === undefined || address === null
-      ? h("div", { className: "conclave-choose" }, error ? alertOf(words.error(error)) : words.choose, children)
-      : h(Conversation, { ...props, address, own, show, key: `${own} ${address}` });
-  return h("div", { ref: withStyles, className: `conclave-chat ${className}` }, content);
+  return (
+    <div ref={withStyles} className={`conclave-chat ${className}`}>
+      {address === undefined || address === null ? (
+        <div className="conclave-choose">
+          {error ? <Alert text={words.error(error)} /> : words.choose}
+          {children}
+        </div>
+      ) : (
+        // With this key, nothing passes from one conversation to the next.
+        <Conversation key={`${own} ${address}`} {...props} address={address} own={own} show={show} />
+      )}
+    </div>
+  );
 }
 
 interface ConversationProps extends ChatProps {
@@ -74,43 +82,60 @@ function Conversation(props: ConversationProps): ReactNode {
   const endpoint = useReadable();
   const connection = useConnection();
   const view = useConversation(address);
-  const reading = useReading(view);
+  const progress = useReadProgress(view);
   const facts = { view, connection, warnings: useWarnings(address), isEndedByApp: isEnded };
   const others = partiesOf(view.members.filter((one) => endpoint && !isOwn(one, endpoint)));
-  const keepFocus = (): void => reading.scroller?.focus();
-  const exporting = useExport(view, { name: show.names(others), verifyUrl, onClose: keepFocus }, show);
+  const keepFocus = (): void => progress.scroller?.focus();
+  const exporting = useExport(view, show);
   const blocking = useTask(show);
-  const block = offersBlock(facts) && button(show.words.block, () => (keepFocus(), blocking.run(view.block)));
   const titleId = useId();
 
+  const { words } = show;
   const { length } = view.members;
-  const title = h(
-    "div",
-    {},
-    h("h2", { id: titleId }, others.length > 0 ? show.parties(others) : show.words.untitled),
-    length > 0 && h("p", {}, show.words.quorum(signersNeeded(length, !hasHistory(view)), length)),
-  );
-  const composer =
-    own !== undefined &&
-    view.error?.code !== "invalid-address" &&
-    h(Composer, {
-      address,
-      writing: writingOf(facts),
-      seen: reading.seen,
-      send: view.send,
-      onSubmit: reading.onAnswer,
-      autoFocus,
-      show,
-    });
-  return h(
-    "div",
-    { role: "group", "aria-labelledby": titleId },
-    h("div", { className: "conclave-bar" }, show.faces(others), title, block, exporting.button, props.children),
-    blocking.alert,
-    exporting.panel,
-    h(Timeline, { address, own, view, reading, renderDetails, renderAfter, show }),
-    h(Notices, { notices: noticesOf(facts), actions: view, onChoose: keepFocus, show }),
-    props.footer,
-    composer,
+  return (
+    <div role="group" aria-labelledby={titleId}>
+      <div className="conclave-bar">
+        <Faces parties={others} show={show} />
+        <div>
+          <h2 id={titleId}>{others.length > 0 ? <Names parties={others} show={show} /> : words.untitled}</h2>
+          {length > 0 && <p>{words.quorum(signersNeeded(length, !hasHistory(view)), length)}</p>}
+        </div>
+        {offersBlock(facts) && <Button label={words.block} onPress={() => (keepFocus(), blocking.run(view.block))} />}
+        <Button label={words.export} onPress={exporting.start} isDisabled={!exporting.canStart} />
+        {props.children}
+      </div>
+      <Alert text={blocking.failure} />
+      <div className="conclave-export" aria-live="polite">
+        <ExportPanel
+          state={exporting}
+          others={others}
+          verifyUrl={verifyUrl}
+          onClose={() => (keepFocus(), exporting.close())}
+          show={show}
+        />
+      </div>
+      <Timeline
+        address={address}
+        own={own}
+        view={view}
+        progress={progress}
+        renderDetails={renderDetails}
+        renderAfter={renderAfter}
+        show={show}
+      />
+      <Notices notices={noticesOf(facts)} actions={view} onChoose={keepFocus} show={show} />
+      {props.footer}
+      {own !== undefined && view.error?.code !== "invalid-address" && (
+        <Composer
+          address={address}
+          writing={writingOf(facts)}
+          seen={progress.seen}
+          send={view.send}
+          onSubmit={progress.onAnswer}
+          autoFocus={autoFocus}
+          show={show}
+        />
+      )}
+    </div>
   );
 }

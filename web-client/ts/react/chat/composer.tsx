@@ -1,13 +1,14 @@
 /** The message field of a chat, with the files of the next post, and the posts that are not stored yet. A `DraftStore` has its state. */
-import { createElement as h, type ReactNode, useEffect, useLayoutEffect, useRef } from "react";
+import { type ReactNode, type SyntheticEvent, useEffect, useLayoutEffect, useRef } from "react";
+import { markHidden } from "../../rules/content/hidden.js";
 import type { Address } from "../../rules/types.js";
 import type { Row } from "../../conversations/rules/types.js";
 import type { ConversationActions } from "../../conversations/types.js";
-import { fileButton, fileCard } from "./files.js";
+import { FileCard } from "./files.js";
 import type { Presenter } from "./presenter.js";
 import type { Writing } from "./rules/notices.js";
-import { alertOf } from "./task.js";
-import { unsentPost } from "./unsent.js";
+import { Alert, Button } from "./task.js";
+import { Unsent } from "./unsent.js";
 import { useDraft } from "./use_draft.js";
 
 /** The `keyCode` of a key that an input method has handled (UI Events, "Legacy key models"). */
@@ -20,9 +21,18 @@ const SEND_ICON = "M12 19V5M6 11l6-6 6 6";
 const isFromInputMethod = (event: KeyboardEvent): boolean =>
   event.isComposing || event.keyCode === INPUT_METHOD_KEY_CODE;
 
-const isTouchScreen = (): boolean => matchMedia("(pointer: coarse)").matches;
+/** On a touch screen, the keyboard would cover the posts. */
+function focusUnlessTouch(field: HTMLElement | null): void {
+  if (!matchMedia("(pointer: coarse)").matches) field?.focus({ preventScroll: true });
+}
 
-const icon = (d: string): ReactNode => h("svg", { viewBox: "0 0 24 24", "aria-hidden": true }, h("path", { d }));
+function Icon({ path }: { readonly path: string }): ReactNode {
+  return (
+    <svg viewBox="0 0 24 24" aria-hidden>
+      <path d={path} />
+    </svg>
+  );
+}
 
 function fitToText(field: HTMLTextAreaElement): void {
   const frame = field.parentElement ?? field;
@@ -47,17 +57,15 @@ interface ComposerProps {
 export function Composer({ address, writing, seen, send, onSubmit, autoFocus, show }: ComposerProps): ReactNode {
   const { words } = show;
   const [draft, store] = useDraft(address);
-  const field = useRef<HTMLTextAreaElement | null>(null);
-  const picker = useRef<HTMLInputElement | null>(null);
+  const field = useRef<HTMLTextAreaElement>(null);
+  const picker = useRef<HTMLInputElement>(null);
   const isComposing = useRef(false);
-  // On a touch screen, the keyboard would cover the posts.
-  const focus = (): void => void (isTouchScreen() || field.current?.focus({ preventScroll: true }));
-  useEffect(() => void (autoFocus && focus()), []);
+  useEffect(() => void (autoFocus && focusUnlessTouch(field.current)), [autoFocus]);
   useLayoutEffect(() => void (field.current && fitToText(field.current)), [draft.text]);
   // A text stays in sight also if it can no longer be sent.
   if (writing === "closed" && draft.isEmpty) return null;
 
-  function submit(event: Event): void {
+  function submit(event: SyntheticEvent): void {
     event.preventDefault();
     if (writing !== "open") return;
     // An input method would write its unfinished word into the emptied field again. Leaving the field finishes that word.
@@ -69,78 +77,79 @@ export function Composer({ address, writing, seen, send, onSubmit, autoFocus, sh
   }
   function setFiles(files: readonly File[]): void {
     store.edit({ files }, seen);
-    focus();
+    focusUnlessTouch(field.current);
   }
   // The pressed button will go.
-  const andFocus = (act: () => void) => () => (act(), focus());
-  const unsent = draft.unsent.map((post) => {
-    const cancel = andFocus(() => store.cancel(post.id));
-    const retry = writing === "open" ? andFocus(() => store.retry(post.id, send)) : undefined;
-    const edit = andFocus(() => store.takeBack(post.id));
-    return unsentPost(post, { cancel, retry, edit }, show);
-  });
-  const attached = draft.files.map((file, index) =>
-    fileCard(
-      file,
-      show,
-      fileButton(words.remove, file, () => setFiles(draft.files.filter((_, at) => at !== index))),
-    ),
-  );
-  const filePicker = h("input", {
-    ref: picker,
-    type: "file",
-    multiple: true,
-    hidden: true,
-    onChange: ({ target }: { target: HTMLInputElement }) => {
-      setFiles([...draft.files, ...(target.files ?? [])]);
-      // Otherwise choosing the same file again would cause no event.
-      target.value = "";
-    },
-  });
-  const textarea = h("textarea", {
-    ref: field,
-    value: draft.text,
-    rows: 1,
-    dir: "auto",
-    placeholder: words.placeholder,
-    enterKeyHint: "send",
-    "aria-label": words.message,
-    "aria-invalid": draft.isTooLong,
-    onChange: ({ target }: { target: HTMLTextAreaElement }) => store.edit({ text: target.value }, seen),
-    onCompositionStart: () => (isComposing.current = true),
-    onCompositionEnd: () => (isComposing.current = false),
-    onKeyDown: ({ nativeEvent: event }: { nativeEvent: KeyboardEvent }) => {
-      if (event.key === "Enter" && !event.shiftKey && !isFromInputMethod(event)) submit(event);
-    },
-  });
-  const attach = {
-    type: "button",
-    "aria-label": words.attach,
-    title: words.attach,
-    onClick: () => picker.current?.click(),
-  };
-  const sendButton = {
-    type: "button",
-    className: "conclave-primary",
-    "aria-label": words.send,
-    "aria-disabled": writing !== "open" || !draft.canSubmit,
-    // The field keeps the focus, so a phone's keyboard stays open.
-    onMouseDown: (event: Event) => event.preventDefault(),
-    onClick: submit,
-  };
+  const andFocus = (act: () => void) => () => (act(), focusUnlessTouch(field.current));
+
   // It is no `<form>`, so that a chat can stand inside one.
-  return h(
-    "div",
-    { className: "conclave-composer" },
-    h("div", { className: "conclave-tray" }, unsent, ...attached),
-    draft.isTooLong && alertOf(words.tooLong),
-    h(
-      "div",
-      { className: "conclave-field" },
-      h("button", attach, icon(ATTACH_ICON)),
-      filePicker,
-      textarea,
-      h("button", sendButton, icon(SEND_ICON)),
-    ),
+  return (
+    <div className="conclave-composer">
+      <div className="conclave-tray">
+        {draft.unsent.map((post) => (
+          <Unsent
+            key={post.id}
+            post={post}
+            onCancel={andFocus(() => store.cancel(post.id))}
+            onRetry={writing === "open" ? andFocus(() => store.retry(post.id, send)) : undefined}
+            onEdit={andFocus(() => store.takeBack(post.id))}
+            show={show}
+          />
+        ))}
+        {draft.files.map((file, index) => (
+          <FileCard key={index} file={file} show={show}>
+            <Button
+              label={words.remove}
+              subject={markHidden(file.name)}
+              onPress={() => setFiles(draft.files.filter((_, at) => at !== index))}
+            />
+          </FileCard>
+        ))}
+      </div>
+      {draft.isTooLong && <Alert text={words.tooLong} />}
+      <div className="conclave-field">
+        <button type="button" aria-label={words.attach} title={words.attach} onClick={() => picker.current?.click()}>
+          <Icon path={ATTACH_ICON} />
+        </button>
+        <input
+          ref={picker}
+          type="file"
+          multiple
+          hidden
+          onChange={({ target }) => {
+            setFiles([...draft.files, ...(target.files ?? [])]);
+            // Otherwise choosing the same file again would cause no event.
+            target.value = "";
+          }}
+        />
+        <textarea
+          ref={field}
+          value={draft.text}
+          rows={1}
+          dir="auto"
+          placeholder={words.placeholder}
+          enterKeyHint="send"
+          aria-label={words.message}
+          aria-invalid={draft.isTooLong}
+          onChange={({ target }) => store.edit({ text: target.value }, seen)}
+          onCompositionStart={() => (isComposing.current = true)}
+          onCompositionEnd={() => (isComposing.current = false)}
+          onKeyDown={(event) => {
+            if (event.key === "Enter" && !event.shiftKey && !isFromInputMethod(event.nativeEvent)) submit(event);
+          }}
+        />
+        <button
+          type="button"
+          className="conclave-primary"
+          aria-label={words.send}
+          aria-disabled={writing !== "open" || !draft.canSubmit}
+          // The field keeps the focus, so a phone's keyboard stays open.
+          onMouseDown={(event) => event.preventDefault()}
+          onClick={submit}
+        >
+          <Icon path={SEND_ICON} />
+        </button>
+      </div>
+    </div>
   );
 }

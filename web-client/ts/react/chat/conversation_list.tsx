@@ -1,13 +1,14 @@
 /** `<ConversationList>` shows this device's conversations beside a `<Chat>`, each with its last post and its number of unread posts. */
-import { createElement as h, type ReactNode, useRef, useState } from "react";
+import { type ReactNode, useRef, useState } from "react";
 import { markHidden } from "../../rules/content/hidden.js";
 import type { Address, GroupAddress } from "../../rules/types.js";
-import type { BlockedConversation, ConversationSummary, Row } from "../../conversations/rules/types.js";
+import type { ConversationSummary } from "../../conversations/rules/types.js";
 import { useConversations } from "../use_conversations.js";
+import { Faces, Names } from "./names.js";
 import { type ChatAppearance, type Presenter, usePresenter } from "./presenter.js";
 import { withStyles } from "./styles.js";
 import { shortened, timesOf } from "./rules/post.js";
-import { alertOf, button } from "./task.js";
+import { Alert, Button } from "./task.js";
 import { useDraft } from "./use_draft.js";
 
 /** Strangers choose how many conversations there are, so the list grows only on request. */
@@ -22,11 +23,17 @@ export interface ConversationListProps extends ChatAppearance {
   readonly onSelect: (address: GroupAddress) => void;
 }
 
-function previewOf(last: Row | undefined, isGroup: boolean, show: Presenter): ReactNode {
+function Preview({ summary: { last, members }, show }: Pick<LineProps, "summary" | "show">): ReactNode {
   if (last === undefined) return show.words.noPosts;
-  const author = last.mine ? show.words.you : isGroup && show.name(last.from);
+  const author = last.mine ? show.words.you : members.length > 1 && show.name(last.from);
   const text = shortened(last.text || markHidden(last.files[0]?.name ?? ""), PREVIEW_LENGTH_MAX);
-  return h("span", {}, author && h("bdi", {}, author), author && ": ", h("bdi", {}, text));
+  return (
+    <span>
+      {author && <bdi>{author}</bdi>}
+      {author && ": "}
+      <bdi>{text}</bdi>
+    </span>
+  );
 }
 
 function markOf({ isEnded, isInvitation }: ConversationSummary, { words }: Presenter): string | undefined {
@@ -34,12 +41,13 @@ function markOf({ isEnded, isInvitation }: ConversationSummary, { words }: Prese
   return isInvitation ? words.isInvitation : undefined;
 }
 
-interface LineProps extends Pick<ConversationListProps, "selected" | "onSelect"> {
+interface LineProps extends Pick<ConversationListProps, "onSelect"> {
+  readonly isSelected: boolean;
   readonly summary: ConversationSummary;
   readonly show: Presenter;
 }
 
-function Line({ summary, selected, onSelect, show }: LineProps): ReactNode {
+function Line({ summary, isSelected, onSelect, show }: LineProps): ReactNode {
   const { address, sharedAddress, members, last, unread } = summary;
   const { words } = show;
   // An upload can fail while the person looks at another conversation.
@@ -47,38 +55,30 @@ function Line({ summary, selected, onSelect, show }: LineProps): ReactNode {
   const mark = hasFailed ? words.notSent : markOf(summary, show);
   // A line has no room to say that a date is only its author's word.
   const time = last && timesOf(last).time;
-  const props = {
-    type: "button",
-    className: "conclave-line",
-    "data-address": address,
-    "aria-current": selected === address || selected === sharedAddress || undefined,
-    onClick: () => onSelect(sharedAddress),
-  };
-  const content = [
-    show.faces(members),
-    show.parties(members),
-    h("span", { className: "conclave-when" }, mark === undefined ? time && show.time(time) : h("b", {}, mark)),
-    h("span", { className: "conclave-last" }, previewOf(last, members.length > 1, show)),
-    unread > 0 && h("span", { className: "conclave-badge" }, unread, h("span", {}, ` ${words.unread}`)),
-  ];
-  return h("li", {}, h("button", props, ...content));
-}
-
-/** A blocked person's posts may be evidence, so they stay within reach, behind a closed disclosure. */
-function blockedList(
-  blocked: readonly BlockedConversation[],
-  onSelect: ConversationListProps["onSelect"],
-  show: Presenter,
-): ReactNode {
-  const buttons = blocked.map(({ member, sharedAddress }) =>
-    h(
-      "li",
-      { key: sharedAddress },
-      button(show.name(member), () => onSelect(sharedAddress)),
-    ),
+  return (
+    <li>
+      <button
+        type="button"
+        className="conclave-line"
+        data-address={address}
+        aria-current={isSelected || undefined}
+        onClick={() => onSelect(sharedAddress)}
+      >
+        <Faces parties={members} show={show} />
+        <Names parties={members} show={show} />
+        <span className="conclave-when">{mark === undefined ? time && show.time(time) : <b>{mark}</b>}</span>
+        <span className="conclave-last">
+          <Preview summary={summary} show={show} />
+        </span>
+        {unread > 0 && (
+          <span className="conclave-badge">
+            {unread}
+            <span> {words.unread}</span>
+          </span>
+        )}
+      </button>
+    </li>
   );
-  const summary = h("summary", { className: "conclave-hint" }, show.words.blockedMembers);
-  return h("details", {}, summary, h("ul", { className: "conclave-items conclave-buttons" }, buttons));
 }
 
 /**
@@ -96,7 +96,7 @@ export function ConversationList(props: ConversationListProps): ReactNode {
   const { words } = show;
   const [limit, setLimit] = useState(LINES_PER_PAGE);
   const { conversations, blocked, isLoading, error } = useConversations({ limit });
-  const list = useRef<HTMLElement | null>(null);
+  const list = useRef<HTMLUListElement>(null);
   function showMore(): void {
     // The pressed button will go.
     list.current?.querySelector<HTMLElement>("li:last-child > button")?.focus();
@@ -104,19 +104,36 @@ export function ConversationList(props: ConversationListProps): ReactNode {
   }
 
   const { selected, onSelect, className = "" } = props;
-  const lines = conversations.map((summary) => h(Line, { key: summary.address, summary, selected, onSelect, show }));
-  const isEmpty = lines.length + blocked.length === 0 && error === undefined;
-  return h(
-    "div",
-    { ref: withStyles, className: `conclave-conversations ${className}` },
-    error !== undefined && alertOf(words.error(error)),
-    isEmpty && h("p", { className: "conclave-hint" }, isLoading ? words.loading : words.noConversations),
-    h(
-      "ul",
-      { ref: list, className: "conclave-items", "aria-label": words.conversations, "aria-busy": isLoading },
-      lines,
-    ),
-    lines.length >= limit && button(words.moreConversations, showMore),
-    blocked.length > 0 && blockedList(blocked, onSelect, show),
+  const isEmpty = conversations.length + blocked.length === 0 && error === undefined;
+  return (
+    <div ref={withStyles} className={`conclave-conversations ${className}`}>
+      {error && <Alert text={words.error(error)} />}
+      {isEmpty && <p className="conclave-hint">{isLoading ? words.loading : words.noConversations}</p>}
+      <ul ref={list} className="conclave-items" aria-label={words.conversations} aria-busy={isLoading}>
+        {conversations.map((summary) => (
+          <Line
+            key={summary.address}
+            summary={summary}
+            isSelected={selected === summary.address || selected === summary.sharedAddress}
+            onSelect={onSelect}
+            show={show}
+          />
+        ))}
+      </ul>
+      {conversations.length >= limit && <Button label={words.moreConversations} onPress={showMore} />}
+      {/* A blocked person's posts may be evidence, so they stay within reach. */}
+      {blocked.length > 0 && (
+        <details>
+          <summary className="conclave-hint">{words.blockedMembers}</summary>
+          <ul className="conclave-items conclave-buttons">
+            {blocked.map(({ member, sharedAddress }) => (
+              <li key={sharedAddress}>
+                <Button label={show.name(member)} onPress={() => onSelect(sharedAddress)} />
+              </li>
+            ))}
+          </ul>
+        </details>
+      )}
+    </div>
   );
 }

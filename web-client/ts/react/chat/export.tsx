@@ -1,5 +1,5 @@
-/** A chat's button "Export", and the panel that offers the file and says what it lacks. */
-import { createElement as h, type ReactNode, useEffect, useState } from "react";
+/** Makes a chat's export, and shows the panel that offers the file and says what it lacks. */
+import { type ReactNode, useEffect, useState } from "react";
 import type { Party } from "../../rules/types.js";
 import { safeFileName } from "../../rules/content/file_name.js";
 import { fingerprintOf } from "../../rules/evidence/fingerprint.js";
@@ -9,7 +9,7 @@ import type { ConversationActions } from "../../conversations/types.js";
 import { useEndpoint } from "../provider.js";
 import type { Presenter } from "./presenter.js";
 import { hasHistory } from "./rules/post.js";
-import { button, useTask } from "./task.js";
+import { Alert, Button, useTask } from "./task.js";
 
 const NAME_LENGTH_MAX = 60;
 
@@ -20,22 +20,19 @@ interface ExportedFile {
   readonly fingerprint: string;
 }
 
-interface ExportOptions {
-  /** The file's name, without its extension. */
-  readonly name: string;
-  readonly verifyUrl: string | undefined;
-  /** The pressed button will go, so the keyboard's focus must move. */
-  readonly onClose: () => void;
+interface ExportState {
+  readonly file: ExportedFile | undefined;
+  readonly isBusy: boolean;
+  readonly failure: string | undefined;
+  readonly canStart: boolean;
+  readonly start: () => void;
+  /** Cancels the export, or drops its file. */
+  readonly close: () => void;
 }
 
-export function useExport(
-  view: ConversationSnapshot & ConversationActions,
-  { name, verifyUrl, onClose }: ExportOptions,
-  show: Presenter,
-): { button: ReactNode; panel: ReactNode } {
-  const { words } = show;
+export function useExport(view: ConversationSnapshot & ConversationActions, show: Presenter): ExportState {
   const endpoint = useEndpoint();
-  const { isBusy, alert, run, cancel } = useTask(show);
+  const { isBusy, failure, run, cancel } = useTask(show);
   const [file, setFile] = useState<ExportedFile | undefined>(undefined);
   useEffect(() => file && (() => URL.revokeObjectURL(file.href)), [file]);
 
@@ -50,43 +47,60 @@ export function useExport(
     setFile({ href: URL.createObjectURL(made), unconfirmed, hasTimestamp: made.timestamp !== undefined, fingerprint });
   }
 
-  function offer({ href, unconfirmed, hasTimestamp, fingerprint }: ExportedFile): ReactNode[] {
-    // A member chooses her name, and must not push the extension out of it.
-    const download = `${safeFileName(name.slice(0, NAME_LENGTH_MAX))}.jsonl`;
-    // Links, because a browser blocks a window that opens long after the click.
-    const save = { className: "conclave-action conclave-primary", href, download };
-    const check = { className: "conclave-action", href: `${verifyUrl}#${href}`, target: "_blank" };
-    return [
-      h("p", {}, words.exported),
-      unconfirmed.length > 0 && h("p", { className: "conclave-caution" }, words.unconfirmed(show.names(unconfirmed))),
-      !hasTimestamp && h("p", { className: "conclave-caution" }, words.noTimestamp),
-      h("p", {}, `${words.fingerprint} `, h("code", { translate: "no" }, fingerprint)),
-      h(
-        "div",
-        { className: "conclave-buttons" },
-        h("a", save, words.save),
-        verifyUrl !== undefined && h("a", check, words.check),
-        button(words.close, () => (onClose(), setFile(undefined))),
-      ),
-    ];
+  function close(): void {
+    cancel();
+    setFile(undefined);
   }
+  const canStart = !isBusy && hasHistory(view) && endpoint !== undefined;
+  return { file, isBusy, failure, canStart, start: () => run(make), close };
+}
 
-  const waiting = [
-    h("p", {}, words.exporting),
-    h(
-      "div",
-      { className: "conclave-buttons" },
-      button(words.cancel, () => (onClose(), cancel())),
-    ),
-  ];
-  return {
-    button: button(words.export, () => run(make), {
-      isDisabled: isBusy || !hasHistory(view) || endpoint === undefined,
-    }),
-    panel: h(
-      "div",
-      { className: "conclave-export", "aria-live": "polite" },
-      ...(file ? offer(file) : isBusy ? waiting : [alert]),
-    ),
-  };
+interface ExportPanelProps {
+  readonly state: ExportState;
+  /** The file is named after these. */
+  readonly others: readonly Party[];
+  readonly verifyUrl: string | undefined;
+  readonly onClose: () => void;
+  readonly show: Presenter;
+}
+
+export function ExportPanel({ state, others, verifyUrl, onClose, show }: ExportPanelProps): ReactNode {
+  const { file, isBusy, failure } = state;
+  const { words } = show;
+  if (isBusy)
+    return (
+      <>
+        <p>{words.exporting}</p>
+        <div className="conclave-buttons">
+          <Button label={words.cancel} onPress={onClose} />
+        </div>
+      </>
+    );
+  if (file === undefined) return <Alert text={failure} />;
+
+  const { href, unconfirmed, hasTimestamp, fingerprint } = file;
+  // A member chooses her name, and must not push the extension out of it.
+  const download = `${safeFileName(show.names(others).slice(0, NAME_LENGTH_MAX))}.jsonl`;
+  return (
+    <>
+      <p>{words.exported}</p>
+      {unconfirmed.length > 0 && <p className="conclave-caution">{words.unconfirmed(show.names(unconfirmed))}</p>}
+      {!hasTimestamp && <p className="conclave-caution">{words.noTimestamp}</p>}
+      <p>
+        {words.fingerprint} <code translate="no">{fingerprint}</code>
+      </p>
+      {/* Links, because a browser blocks a window that opens long after the click. */}
+      <div className="conclave-buttons">
+        <a className="conclave-action conclave-primary" href={href} download={download}>
+          {words.save}
+        </a>
+        {verifyUrl !== undefined && (
+          <a className="conclave-action" href={`${verifyUrl}#${href}`} target="_blank">
+            {words.check}
+          </a>
+        )}
+        <Button label={words.close} onPress={onClose} />
+      </div>
+    </>
+  );
 }

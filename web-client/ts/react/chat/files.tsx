@@ -1,32 +1,38 @@
 /** Shows a file with its name and size, and the progress of its transfer. Nothing is downloaded until the person asks. */
-import { createElement as h, Fragment, type ReactNode, useState } from "react";
+import { type ReactNode, useState } from "react";
 import { markHidden } from "../../rules/content/hidden.js";
 import type { FilePart } from "../../rules/content/read.js";
 import { useEndpoint } from "../provider.js";
 import { saveFile } from "./save_file.js";
 import type { Presenter } from "./presenter.js";
-import { button, useTask } from "./task.js";
+import { Alert, Button, useTask } from "./task.js";
 
-type Described = Pick<FilePart, "name" | "size">;
+interface FileCardProps {
+  readonly file: Pick<FilePart, "name" | "size">;
+  readonly progressBar?: ReactNode;
+  /** The file's button. */
+  readonly children?: ReactNode;
+  readonly show: Presenter;
+}
 
-/** `done` is from 0 to 1, or unknown. */
-export const progressBar = (label: string, done: number | undefined): ReactNode =>
-  h("progress", { "aria-label": label, value: done });
-
-/** A button whose name for screen readers says which file it means. */
-export const fileButton = (label: string, { name }: Described, onPress: () => void, isDisabled = false): ReactNode =>
-  button(label, onPress, { description: `${label} ${markHidden(name)}`, isDisabled });
-
-export function fileCard({ name, size }: Described, show: Presenter, action?: ReactNode, bar?: ReactNode): ReactNode {
-  // The size has its own line, because a name could imitate whatever follows it.
-  const about = h("span", {}, h("bdi", { translate: "no" }, markHidden(name)), h("small", {}, show.size(size)), bar);
-  return h("div", { className: "conclave-attachment" }, about, action);
+export function FileCard({ file, progressBar, children, show }: FileCardProps): ReactNode {
+  return (
+    <div className="conclave-attachment">
+      <span>
+        <bdi translate="no">{markHidden(file.name)}</bdi>
+        {/* The size has its own line, because a name could imitate whatever follows it. */}
+        <small>{show.size(file.size)}</small>
+        {progressBar}
+      </span>
+      {children}
+    </div>
+  );
 }
 
 /** A file that a post names. */
 export function PostFile({ file, show }: { readonly file: FilePart; readonly show: Presenter }): ReactNode {
   const endpoint = useEndpoint();
-  const { isBusy, alert, run, cancel } = useTask(show);
+  const { isBusy, failure, run, cancel } = useTask(show);
   const [done, setDone] = useState<number | undefined>(undefined);
   async function download(signal: AbortSignal): Promise<void> {
     setDone(undefined);
@@ -34,8 +40,17 @@ export function PostFile({ file, show }: { readonly file: FilePart; readonly sho
     const blob = await endpoint?.download(file, { signal, onProgress });
     if (blob !== undefined) saveFile(blob, file.name);
   }
-  const action = isBusy
-    ? fileButton(show.words.cancel, file, cancel)
-    : fileButton(show.words.download, file, () => run(download), endpoint === undefined);
-  return h(Fragment, {}, fileCard(file, show, action, isBusy && progressBar(markHidden(file.name), done)), alert);
+  const name = markHidden(file.name);
+  return (
+    <>
+      <FileCard file={file} progressBar={isBusy && <progress aria-label={name} value={done} />} show={show}>
+        {isBusy ? (
+          <Button label={show.words.cancel} subject={name} onPress={cancel} />
+        ) : (
+          <Button label={show.words.download} subject={name} onPress={() => run(download)} isDisabled={!endpoint} />
+        )}
+      </FileCard>
+      <Alert text={failure} />
+    </>
+  );
 }

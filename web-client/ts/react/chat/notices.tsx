@@ -1,5 +1,5 @@
 /** Draws what `rules/notices.ts` has decided to tell the person, each with the buttons that answer it. */
-import { createElement as h, type ReactNode, useMemo } from "react";
+import { type ReactNode, useMemo } from "react";
 import type { Endpoint } from "../../endpoint/endpoint.js";
 import type { Address } from "../../rules/types.js";
 import { addressesOf } from "../../conversations/rules/address.js";
@@ -11,7 +11,7 @@ import { useLive } from "../use_live.js";
 import type { Presenter } from "./presenter.js";
 import { type Notice, type Warnings, warningsOf } from "./rules/notices.js";
 import { shortened } from "./rules/post.js";
-import { button, useTask } from "./task.js";
+import { Alert, Button, useTask } from "./task.js";
 
 const PREVIEW_LENGTH_MAX = 140;
 
@@ -102,22 +102,32 @@ interface NoticesProps {
 
 export function Notices({ notices, actions, onChoose, show }: NoticesProps): ReactNode {
   const { retry } = useConnection();
-  const { isBusy, alert, run } = useTask(show);
-  const items = notices.map((notice) => {
-    const buttons = choicesOf(notice, actions, retry, show).map(([label, act]) =>
-      button(label, () => (onChoose(), run(act)), { isDisabled: isBusy }),
-    );
-    const preview = notice.kind === "invitation" ? notice.preview : undefined;
-    const key = notice.kind === "newDevice" ? notice.device : notice.kind;
-    return h(
-      "div",
-      { key, className: "conclave-notice", "data-kind": notice.kind },
-      h("p", { role: notice.kind === "error" ? "alert" : undefined }, textOf(notice, show)),
-      preview !== undefined &&
-        h("p", {}, `${show.words.preview} `, h("bdi", {}, shortened(preview, PREVIEW_LENGTH_MAX))),
-      buttons.length > 0 && h("div", { className: "conclave-buttons" }, ...buttons),
-    );
-  });
+  const { isBusy, failure, run } = useTask(show);
   // It stays on the page while it is empty, so that screen readers announce its next text.
-  return h("div", { className: "conclave-notices", "aria-live": "polite" }, items, alert);
+  return (
+    <div className="conclave-notices" aria-live="polite">
+      {notices.map((notice) => {
+        const { kind } = notice;
+        const choices = choicesOf(notice, actions, retry, show);
+        return (
+          <div key={kind === "newDevice" ? notice.device : kind} className="conclave-notice" data-kind={kind}>
+            <p role={kind === "error" ? "alert" : undefined}>{textOf(notice, show)}</p>
+            {kind === "invitation" && notice.preview !== undefined && (
+              <p>
+                {show.words.preview} <bdi>{shortened(notice.preview, PREVIEW_LENGTH_MAX)}</bdi>
+              </p>
+            )}
+            {choices.length > 0 && (
+              <div className="conclave-buttons">
+                {choices.map(([label, act]) => (
+                  <Button key={label} label={label} onPress={() => (onChoose(), run(act))} isDisabled={isBusy} />
+                ))}
+              </div>
+            )}
+          </div>
+        );
+      })}
+      <Alert text={failure} />
+    </div>
+  );
 }

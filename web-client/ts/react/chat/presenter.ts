@@ -1,12 +1,8 @@
 /** All parts of a chat must write a name, a time or a size in the same way, and in the app's language. This file does that for them. */
-import { createElement as h, type ReactNode, useMemo } from "react";
-import { isAgent, isUser } from "../../rules/addresses.js";
+import { useMemo } from "react";
 import { markHidden } from "../../rules/content/hidden.js";
 import type { Party } from "../../rules/types.js";
 import { CHAT_WORDS, type ChatWords } from "./words.js";
-
-/** The number of `data-colour` values in `styles.ts`. */
-const COLOURS = 4;
 
 /** The props that {@link Chat} and {@link ConversationList} share. */
 export interface ChatAppearance {
@@ -17,9 +13,6 @@ export interface ChatAppearance {
   /** Is added to the class of the outer element. */
   readonly className?: string | undefined;
 }
-
-/** A line has little room, and a person matters more than a witness. */
-const usersFirst = (parties: readonly Party[]): Party[] => [...parties.filter(isUser), ...parties.filter(isAgent)];
 
 export class Presenter {
   readonly words: ChatWords;
@@ -45,34 +38,6 @@ export class Presenter {
 
   names(parties: readonly Party[]): string {
     return this.list(parties.map((party) => this.name(party)));
-  }
-
-  /** Each name and each tag has an element of its own, so that no name can imitate two names, or a tag. */
-  parties(parties: readonly Party[]): ReactNode {
-    const items = usersFirst(parties).map((party) => {
-      // A group has its tags beside its posts.
-      const tag = parties.length === 1 ? this.words.tag(party) : undefined;
-      const name = h("bdi", { translate: "no" }, this.name(party));
-      return h("span", {}, name, tag !== undefined && " ", tag !== undefined && h("small", {}, tag));
-    });
-    return h("span", { className: "conclave-names" }, ...items);
-  }
-
-  /** A coloured initial. It is decoration: the name is always given as text too. */
-  avatar(party: Party, { name = this.name(party), isMissing = false } = {}): ReactNode {
-    const colour = [...this.name(party)].reduce((hash, letter) => (31 * hash + letter.charCodeAt(0)) % COLOURS, 0);
-    const data = { "data-colour": colour, "data-initial": [...name][0], "data-missing": isMissing || undefined };
-    return h("span", { className: "conclave-avatar", "aria-hidden": true, ...data });
-  }
-
-  faces(parties: readonly Party[]): ReactNode {
-    return h(
-      "span",
-      { className: "conclave-faces" },
-      ...usersFirst(parties)
-        .slice(0, 2)
-        .map((party) => this.avatar(party)),
-    );
   }
 
   /** Gives the day too, unless it is today. */

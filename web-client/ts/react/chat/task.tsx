@@ -1,33 +1,46 @@
 /** A click starts work that takes time and can fail, and the person must see both. These are the chat's buttons, and the state of such work. */
-import { createElement as h, type ReactNode, useEffect, useRef, useState } from "react";
+import { type ReactNode, useEffect, useRef, useState } from "react";
 import type { Presenter } from "./presenter.js";
 
-interface ButtonOptions {
+interface ButtonProps {
+  readonly label: string;
+  readonly onPress: () => void;
   readonly isPrimary?: boolean;
   readonly isDisabled?: boolean;
-  /** The name for screen readers, if the label does not say enough. */
-  readonly description?: string;
+  /** What the button acts on, such as a file's name. Screen readers say it after the label. */
+  readonly subject?: string;
 }
 
-export function button(label: string, onPress: () => void, options: ButtonOptions = {}): ReactNode {
-  const props = {
-    type: "button",
-    className: `conclave-action${options.isPrimary ? " conclave-primary" : ""}`,
-    // With `disabled`, the button would lose the keyboard's focus.
-    "aria-disabled": options.isDisabled || undefined,
-    "aria-label": options.description,
-    // The first click of a double click can put another button under the pointer.
-    onClick: ({ detail }: MouseEvent) => !options.isDisabled && detail < 2 && onPress(),
-  };
-  return h("button", props, label);
+export function Button({ label, onPress, isPrimary, isDisabled, subject }: ButtonProps): ReactNode {
+  return (
+    <button
+      type="button"
+      className={isPrimary ? "conclave-action conclave-primary" : "conclave-action"}
+      // With `disabled`, the button would lose the keyboard's focus.
+      aria-disabled={isDisabled || undefined}
+      aria-label={subject && `${label} ${subject}`}
+      // The first click of a double click can put another button under the pointer.
+      onClick={({ detail }) => !isDisabled && detail < 2 && onPress()}
+    >
+      {label}
+    </button>
+  );
 }
 
-export const alertOf = (text: string): ReactNode => h("p", { className: "conclave-alert", role: "alert" }, text);
+export function Alert({ text }: { readonly text: string | undefined }): ReactNode {
+  return (
+    text !== undefined && (
+      <p className="conclave-alert" role="alert">
+        {text}
+      </p>
+    )
+  );
+}
 
 export interface Task {
   readonly isBusy: boolean;
-  /** Shows the last failure. */
-  readonly alert: ReactNode;
+  /** Explains why the last run has failed. */
+  readonly failure: string | undefined;
   /** Does nothing while it is busy. The signal aborts at `cancel`, and when the component goes. */
   run(work: (signal: AbortSignal) => Promise<unknown>): void;
   cancel(): void;
@@ -51,6 +64,6 @@ export function useTask({ words }: Presenter): Task {
       (error: unknown) => end(signal.aborted ? "idle" : { error }),
     );
   }
-  const alert = typeof state === "object" && alertOf(words.error(state.error));
-  return { isBusy: state === "busy", alert, run, cancel };
+  const failure = typeof state === "object" ? words.error(state.error) : undefined;
+  return { isBusy: state === "busy", failure, run, cancel };
 }

@@ -3,13 +3,13 @@ import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "react";
 import type { ConversationSnapshot, Row } from "../../conversations/rules/types.js";
 import type { ConversationActions } from "../../conversations/types.js";
 import { useEndpoint } from "../provider.js";
-import { hasBuriedPosts, Reading } from "./rules/read_progress.js";
+import { hasBuriedPosts, ReadProgress } from "./rules/read_progress.js";
 import { Scroller } from "./scroller.js";
 
 /** Another member chooses how many unread posts there are. */
 const UNREAD_PAGES_MAX = 9;
 
-export interface ReadingState {
+export interface ReadProgressState {
   /** The `ref` of the element that scrolls. Its one child has the posts. */
   readonly ref: (element: HTMLElement | null) => void;
   readonly scroller: Scroller | undefined;
@@ -31,33 +31,33 @@ function useUnreadPages(view: ConversationSnapshot & ConversationActions): boole
   return isDue;
 }
 
-export function useReading(view: ConversationSnapshot & ConversationActions): ReadingState {
+export function useReadProgress(view: ConversationSnapshot & ConversationActions): ReadProgressState {
   const { rows, unread, markRead } = view;
   const isLoadingUnread = useUnreadPages(view);
   const [element, ref] = useState<HTMLElement | null>(null);
   const scroller = useMemo(() => (element === null ? undefined : new Scroller(element)), [element]);
-  const [reading, setReading] = useState(new Reading());
+  const [progress, setProgress] = useState(new ReadProgress());
   const revealed = useRef<string | undefined>(undefined);
 
   useLayoutEffect(() => {
     if (element === null || scroller === undefined) return undefined;
     const look = (): void => {
-      if (isLoadingUnread || !scroller.isOnScreen) return setReading(reading.hide());
+      if (isLoadingUnread || !scroller.isOnScreen) return setProgress(progress.hide());
       // The line "New" decides where the chat scrolls, and only then is it known what she sees.
-      const shown = reading.show(rows);
-      setReading(shown === reading ? reading.see(rows, scroller.reached) : shown);
+      const shown = progress.show(rows);
+      setProgress(shown === progress ? progress.see(rows, scroller.reached) : shown);
     };
     const update = (): void => (scroller.keepPlace(), look());
     scroller.keepPlace();
-    const line = revealed.current === reading.firstNew ? null : element.querySelector(".conclave-first-new");
-    revealed.current = reading.firstNew;
+    const line = revealed.current === progress.firstNew ? null : element.querySelector(".conclave-first-new");
+    revealed.current = progress.firstNew;
     if (line !== null && scroller.isFollowing) scroller.reveal(line);
     look();
 
     return scroller.watch(update, look);
-  }, [element, scroller, rows, reading, isLoadingUnread]);
+  }, [element, scroller, rows, progress, isLoadingUnread]);
 
-  const seen = useMemo(() => reading.seenOf(rows), [reading, rows]);
+  const seen = useMemo(() => progress.seenOf(rows), [progress, rows]);
   const log = useEndpoint()?.log;
   // Unread posts may also lie above the loaded rows.
   const isDue = seen.some(({ isUnread }) => isUnread) || (unread > 0 && seen.length === rows.length);
@@ -66,22 +66,22 @@ export function useReading(view: ConversationSnapshot & ConversationActions): Re
     if (isDue && !isLoadingUnread && log && scroller?.isOnScreen)
       markRead(seen).catch(log.onFailure("marking posts as read"));
     return undefined;
-  }, [isDue, isLoadingUnread, log, seen, reading]);
+  }, [isDue, isLoadingUnread, log, seen, progress]);
 
   function onAnswer(): void {
-    setReading(reading.answer());
+    setProgress(progress.answer());
     scroller?.follow();
   }
   // At the end, only the page around the chat hides posts, and no button of ours would show them.
-  const unseen = scroller?.isFollowing ? 0 : reading.unseenIn(rows);
-  const isReplaced = (row: Row): boolean => reading.isReplaced(row);
+  const unseen = scroller?.isFollowing ? 0 : progress.unseenIn(rows);
+  const isReplaced = (row: Row): boolean => progress.isReplaced(row);
   const isLoading = view.isLoading || isLoadingUnread;
   return {
     ref,
     scroller,
     seen: isLoading ? undefined : seen,
     unseen,
-    firstNew: reading.firstNew,
+    firstNew: progress.firstNew,
     isReplaced,
     onAnswer,
   };

@@ -2,27 +2,27 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { hasBuriedPosts, Reading } from "./read_progress.ts";
+import { hasBuriedPosts, ReadProgress } from "./read_progress.ts";
 
 const row = (key, fields) => ({ key, hash: `hash of ${key}`, mine: false, isUnread: false, ...fields });
 const ROWS = [row("a"), row("b", { isUnread: true }), row("c", { isUnread: true }), row("d", { mine: true })];
 const keysOf = (rows) => rows.map(({ key }) => key).join("");
 
 test("a row below the screen is not seen, and scrolling back forgets none", () => {
-  const reading = new Reading().see(ROWS, 2);
-  assert.deepEqual([keysOf(reading.seenOf(ROWS)), reading.unseenIn(ROWS)], ["ab", 1]);
-  assert.equal(reading.see(ROWS, 1), reading);
+  const progress = new ReadProgress().see(ROWS, 2);
+  assert.deepEqual([keysOf(progress.seenOf(ROWS)), progress.unseenIn(ROWS)], ["ab", 1]);
+  assert.equal(progress.see(ROWS, 1), progress);
 });
 
 test("a row whose author has replaced its text is unseen until it is on the screen again, and stays marked", () => {
   const replaced = [...ROWS.with(2, row("c", { hash: "another" })), row("e")];
-  const before = new Reading().see(ROWS, 4);
-  const reading = before.see(replaced, 5);
+  const before = new ReadProgress().see(ROWS, 4);
+  const progress = before.see(replaced, 5);
   assert.deepEqual(
-    [before, reading].map((one) => keysOf(one.seenOf(replaced))),
+    [before, progress].map((one) => keysOf(one.seenOf(replaced))),
     ["abd", "abcde"],
   );
-  assert.equal(keysOf(replaced.filter((one) => reading.isReplaced(one))), "c");
+  assert.equal(keysOf(replaced.filter((one) => progress.isReplaced(one))), "c");
 });
 
 test("fifty fillers do not bury an unread post", () => {
@@ -32,9 +32,11 @@ test("fifty fillers do not bury an unread post", () => {
 
 test("the line stays while the person reads, moves when she returns, and goes when she answers", () => {
   const later = [row("a"), row("b"), row("c", { isUnread: true })];
-  const reading = new Reading().show(ROWS);
+  const progress = new ReadProgress().show(ROWS);
   assert.deepEqual(
-    [reading, reading.show(later), reading.hide().show(later), reading.answer().show(later)].map((one) => one.firstNew),
+    [progress, progress.show(later), progress.hide().show(later), progress.answer().show(later)].map(
+      (one) => one.firstNew,
+    ),
     ["b", "b", "c", undefined],
   );
 });

@@ -11,7 +11,7 @@ interface SeenHashes {
 }
 
 /** How far a person has read one conversation. Each change returns a new value, and otherwise the same one. */
-export class Reading {
+export class ReadProgress {
   /** By each row's key. */
   readonly #seen: ReadonlyMap<string, SeenHashes>;
   /** `returning` lasts until the person sees her first unread row, or writes. */
@@ -44,29 +44,29 @@ export class Reading {
   }
 
   /** The chat is on the screen. If the person returns to unread rows, the line moves to the first. */
-  show(rows: readonly Row[]): Reading {
+  show(rows: readonly Row[]): ReadProgress {
     const first = this.#phase === "returning" ? rows.find(({ isUnread }) => isUnread) : undefined;
-    return first === undefined ? this : new Reading(this.#seen, "reading", first.key);
+    return first === undefined ? this : new ReadProgress(this.#seen, "reading", first.key);
   }
 
   /** The first `count` rows end above the lower edge of the screen. */
-  see(rows: readonly Row[], count: number): Reading {
+  see(rows: readonly Row[], count: number): ReadProgress {
     const reached = rows.slice(0, count);
     if (reached.every((row) => this.#isSeen(row))) return this;
     const keys = new Set(rows.map(({ key }) => key));
     const seen = new Map([...this.#seen].filter(([key]) => keys.has(key)));
     for (const { key, hash } of reached) seen.set(key, { first: seen.get(key)?.first ?? hash, last: hash });
-    return new Reading(seen, this.#phase, this.firstNew);
+    return new ReadProgress(seen, this.#phase, this.firstNew);
   }
 
   /** The chat has left the screen. */
-  hide(): Reading {
-    return this.#phase === "returning" ? this : new Reading(this.#seen, "returning", this.firstNew);
+  hide(): ReadProgress {
+    return this.#phase === "returning" ? this : new ReadProgress(this.#seen, "returning", this.firstNew);
   }
 
   /** The person has sent a post, so nothing above it is new to her. */
-  answer(): Reading {
-    return new Reading(this.#seen, "reading");
+  answer(): ReadProgress {
+    return new ReadProgress(this.#seen, "reading");
   }
 
   #isSeen({ key, hash }: Row): boolean {

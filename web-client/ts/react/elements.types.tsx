@@ -1,0 +1,8 @@
+/** Loose declarations of React would let any prop compile. This file fails then: `tsc -p tsconfig.types.json`. It is never run or shipped. */
+import { Chat } from "./chat/chat.js";
+
+// @ts-expect-error: a handler is a function.
+export const wrongHandler = <button onClick={42} />;
+
+// @ts-expect-error: React cannot show a plain object.
+export const wrongFooter = <Chat address="agent:shop" footer={{ text: "Hello" }} />;
