@@ -269,8 +269,8 @@ describe("many tabs", () => {
   test("an endpoint that can not even be closed lets go of the store and of the page all the same", async () => {
     const page = await tab(await suite.browser.newContext());
     const seen = await page.evaluate(async () => {
-      const { TabClient } = await import("/client/endpoint/tabs/tab_client.js");
-      const { browser: host } = await import("/client/endpoint/host/browser.js");
+      const { TabClient } = await import("/client/tabs/tab_client.js");
+      const { browser: host } = await import("/client/hosts/browser/browser.js");
       let asked = 0;
       /** A module that has trapped: it neither closes nor answers. */
       const run = async () => ({

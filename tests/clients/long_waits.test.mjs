@@ -63,7 +63,7 @@ test("only timer.ts gives the runtime a delay that is not a constant", () => {
   const found = [];
   for (const file of files) {
     // In node/, `setTimeout` is that of `node:timers/promises`.
-    if (!/\.tsx?$/.test(file) || file.endsWith("/endpoint/time/timer.ts") || file.includes("/endpoint/node/")) continue;
+    if (!/\.tsx?$/.test(file) || file.endsWith("/time/timer.ts") || file.includes("/hosts/node/")) continue;
     const source = fs.readFileSync(path.join(root, file), "utf8");
     for (const call of source.matchAll(/\b(setTimeout|setInterval|AbortSignal\.timeout)\(/g)) {
       let end = call.index + call[0].length;

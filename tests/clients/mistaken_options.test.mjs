@@ -8,6 +8,7 @@ import { inspect } from "node:util";
 import * as app from "../../target/client-package/dist/app.js";
 import { Backend } from "../../target/client-package/dist/backend.js";
 import { Endpoint } from "../../target/client-package/dist/index.js";
+import * as evidence from "../../target/client-package/dist/verify.js";
 import { CredentialSource } from "../../target/client-package/dist/backend/transport/credential.js";
 
 const DIST = new URL("../../target/client-package/dist/", import.meta.url);
@@ -76,9 +77,9 @@ test("every public function that takes options refuses unknown ones, before it d
   for (const [file, ...holders] of [
     ["endpoint/endpoint.d.ts", Endpoint, Endpoint.prototype],
     ["backend/backend.d.ts", Backend, Backend.prototype],
-    ["evidence/verify.d.ts", await import(new URL("verify.js", DIST))],
+    ["evidence/verify.d.ts", evidence],
+    ["evidence/check.d.ts", evidence],
     ...["address_with", "conversations", "devices", "retire_device", "serve"].map((name) => [`app/${name}.d.ts`, app]),
-    ["evidence/check.d.ts", await import(new URL("verify.js", DIST))],
   ]) {
     for (const [name, position] of takingOptions(file)) {
       const run = holders.map((holder) => Object.hasOwn(holder, name) && holder[name]).find(Boolean);
@@ -100,6 +101,8 @@ test("every public function that takes options refuses unknown ones, before it d
     "newest",
     "verify",
     "checkExport",
+    "listDevices",
+    "serve",
   ])
     assert.ok(checked.includes(name), `the declaration of ${name} was not understood`);
 });

@@ -92,7 +92,7 @@ function rowMakerOf({ last, lastRow, state }, keys) {
  * @param {{ reader: string, writers: string[], ids: string[] }} options
  */
 async function readStores({ reader, writers, ids }) {
-  const { hostOf } = await import("/client/endpoint/host/select.js");
+  const { hostOf } = await import("/client/hosts/select.js");
   /** @template T @param {IDBRequest<T>} request @returns {Promise<T>} */
   const done = (request) =>
     new Promise((resolve, reject) => {

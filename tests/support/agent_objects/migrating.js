@@ -3,7 +3,7 @@
 
 import { DurableObject } from "cloudflare:workers";
 import wasm from "./conclave_web_client_bg.wasm";
-import { ObjectDatabase } from "./endpoint/durable_object/database.js";
+import { ObjectDatabase } from "./hosts/durable_object/database.js";
 import { openInObject } from "./endpoint/open_in.js";
 
 export class Agent extends DurableObject {

@@ -1,6 +1,6 @@
 // @ts-nocheck
 // Stands in for one agent's store and engine. It outlives the agent's processes, and works while one of them runs.
-// `OPERATIONS` has the calls of `owner/local_endpoint.ts` that `app/` makes.
+// `OPERATIONS` has the calls of `owner/local_endpoint.ts` that the features make.
 
 import { LiveState } from "../../../web-client/ts/owner/live_state.ts";
 import { INBOX_PAGE_MAX } from "../../../web-client/ts/owner/messages.ts";

@@ -1,5 +1,5 @@
 // @ts-nocheck
-// The simulated year of an app (decision 0005). The real `app/` runs on stand-ins for the engine and the Registry, in virtual time.
+// The simulated year of an app (decision 0005). The real features run on stand-ins for the engine and the Registry, in virtual time.
 // Start at `events.mjs` and `checkers.mjs`. Conversations have `talk_events.mjs` and `talk_checkers.mjs`. A year whose shop is an
 // `AgentObject` also has `object_events.mjs` and `object_checkers.mjs`.
 //

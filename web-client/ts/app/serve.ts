@@ -1,6 +1,6 @@
 /**
  * An agent's author should write only what to answer. The public function `serve` runs that handler for each incoming message. It validates
- * the options, and `server.ts` has the loop.
+ * the options, and `agents/server.ts` has the loop.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { invalidOptions } from "../rules/errors.js";

@@ -1,6 +1,6 @@
 /**
  * An endpoint runs in browsers, in Node and in Durable Objects, which each store data and take locks in their own way. A *host* hides
- * those differences, and this is its interface. `browser.ts` implements it with IndexedDB and Web Locks, and `../node/host.ts` with
+ * those differences, and this is its interface. `browser/browser.ts` implements it with IndexedDB and Web Locks, and `node/host.ts` with
  * SQLite files and local sockets. See `docs/decisions/0031-store-in-a-file.md`.
  */
 import type { ConclaveError } from "../rules/errors.js";

@@ -1,6 +1,6 @@
 /**
  * The wasm module has no storage of its own. This loads it and gives it the databases of a *host*, the platform's storage. It is apart from
- * `module/core.ts`, so that `verify`, which needs no store, loads no host.
+ * `wasm/core.ts`, so that `verify`, which needs no store, loads no host.
  */
 import { type Core, loadCore, startCore } from "../wasm/core.js";
 import type { WasmSource } from "../wasm/source.js";

@@ -1,6 +1,6 @@
 /**
  * An upload needs the deployment's permission, and the request for it must be signed by the agent. Only the tab that runs the engine can
- * sign, so this asks from there. `files/files.ts` then sends the file from the calling tab.
+ * sign, so this asks from there. `endpoint/files/files.ts` then sends the file from the calling tab.
  */
 import { callOnce, rpcOf } from "../backend/calls.js";
 import { ConclaveError } from "../rules/errors.js";

@@ -1,6 +1,6 @@
 /**
  * The check of a long history takes seconds, and the engine starts only after it. Meanwhile this class answers the few reads that a page
- * needs to show its conversations (decision 0086). It runs beside the check. `../opening/early_client.ts` is the page's side.
+ * needs to show its conversations (decision 0086). It runs beside the check. `endpoint/opening/early_client.ts` is the page's side.
  */
 import type { EarlyHandle } from "../conclave_web_client.js";
 import type { Address, OpeningProgress } from "../rules/types.js";

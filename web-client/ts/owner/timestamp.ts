@@ -1,6 +1,6 @@
 /**
  * An exporter could give its file any date, so the Registry signs the file's hash with its own time, and with the state of each signer.
- * This asks for that signature. `../history/ending.ts` puts it into the file.
+ * This asks for that signature. `endpoint/history/ending.ts` puts it into the file.
  */
 import { callOnce, rpcOf } from "../backend/calls.js";
 import type { Connection } from "../backend/transport/connection.js";

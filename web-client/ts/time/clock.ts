@@ -1,5 +1,5 @@
 /**
- * A simulation must run a year in seconds. So `app/` takes the local time and its timers from a `Clock`, whose source the simulation
+ * A simulation must run a year in seconds. So the features take the local time and their timers from a `Clock`, whose source the simulation
  * replaces (decision 0005).
  */
 import { sleepOrThrow, startTimer, type TimeLimit, withDeadline } from "./timer.js";

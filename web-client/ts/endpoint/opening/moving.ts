@@ -1,6 +1,6 @@
 /**
  * An agent must never run in two places, because the copies could sign different posts for one position. So it *moves*: it ends for good in
- * its store, and travels as an encrypted file. This implements both ends, `Endpoint.move` and `Endpoint.arrive`. `host/keys/move.ts` copies
+ * its store, and travels as an encrypted file. This implements both ends, `Endpoint.move` and `Endpoint.arrive`. `hosts/keys/move.ts` copies
  * the store.
  */
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";

@@ -4,7 +4,7 @@
  *
  * A suspended page keeps its locks, workers and transactions, but runs no task: no timer, no message and no event of IndexedDB. Its
  * dedicated workers stop too. So the code that acquires such a resource must release it inside the event, without waiting for
- * anything. See `acquireLock` in `lock.ts`, `runInWorker` in `worker_host.ts` and `abandon` in `../host/indexed_db.ts`.
+ * anything. See `acquireLock` in `web_locks.ts`, `runInWorker` in `tabs/worker_host.ts` and `abandon` in `indexed_db.ts`.
  */
 
 const suspending = new Set<() => void>();
