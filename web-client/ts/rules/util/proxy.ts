@@ -5,9 +5,9 @@
 
 const ORIGINAL = Symbol();
 
-/** Binds the methods and getters of an instance's class and base classes to the instance. Every class that users get calls it when constructed. */
+/** Binds the methods and getters of an instance's class to the instance. Every class that users get calls it when constructed. */
 export function bindMembers(instance: object): void {
-  const members = inheritedMembers(instance);
+  const members: PropertyDescriptorMap = Object.getOwnPropertyDescriptors(Object.getPrototypeOf(instance));
   for (const key of Reflect.ownKeys(members)) {
     if (key === "constructor") continue;
     const member = { ...members[key] };
@@ -20,12 +20,6 @@ export function bindMembers(instance: object): void {
   }
   // A function, because a deep Proxy would wrap the instance again if it were a plain property.
   Object.defineProperty(instance, ORIGINAL, { value: () => instance, configurable: true });
-}
-
-function inheritedMembers(object: object): PropertyDescriptorMap {
-  const prototype = Object.getPrototypeOf(object) as object;
-  if (prototype === Object.prototype) return {};
-  return { ...inheritedMembers(prototype), ...Object.getOwnPropertyDescriptors(prototype) };
 }
 
 /** The instance behind any proxies, if it called {@link bindMembers}. Any other value is returned as it is. */
