@@ -3,10 +3,10 @@
 /** @import { Link } from "./link.mjs" */
 import { on } from "node:events";
 import { unescape } from "node:querystring";
-import { cursorToWire } from "#client/endpoint/backend/envelopes";
-import { frame } from "#client/endpoint/transport/frames";
-import { SubscriptionService } from "#client/endpoint/transport/protobuf";
-import { encode, pathOf } from "#client/endpoint/transport/wire";
+import { cursorToWire } from "#client/backend/envelopes";
+import { frame } from "#client/backend/transport/frames";
+import { SubscriptionService } from "#client/backend/transport/protobuf";
+import { encode, pathOf } from "#client/backend/transport/wire";
 import { Fault } from "./step.mjs";
 
 /** @typedef {(link: Link, topic: string, signal: AbortSignal) => AsyncGenerator<Uint8Array, string>} Carrier It returns how it ended. */
