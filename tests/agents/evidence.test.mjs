@@ -7,7 +7,7 @@ import { Endpoint, withContext } from "../../target/client-package/dist/node.js"
 import { checkExport, fingerprintOf, reportText, verify } from "../../target/client-package/dist/verify.js";
 import { Machine } from "../support/machine.mjs";
 import { OPERATOR, operate } from "../support/operator.mjs";
-import { SOON_MS, until } from "../support/until.mjs";
+import { SOON_MS } from "../support/until.mjs";
 
 const GROUP = "group:alice,bob,carol";
 const EVERYONE = { confirm: true, within: SOON_MS };

@@ -513,7 +513,12 @@ describe("a subscription", () => {
       const registration = interest.take(name, 1n);
       let { taken } = registration;
       const get = () => ((looks += 1), taken);
-      return Object.defineProperty(registration, "taken", { get, set: (value) => (taken = value) });
+      return Object.defineProperty(registration, "taken", {
+        get,
+        set: (value) => {
+          taken = value;
+        },
+      });
     });
     const answers = registrations.map((registration) => {
       interest.markTaken(registration, 1n);

@@ -42,7 +42,7 @@ export async function anEndpointOpensSendsAndIsRead(signal: AbortSignal): Promis
     holds<Same<typeof entry.previousRecordHash, string | null>>();
     const proof = await endpoint.proof("agent:bob", entry.postId, { author: entry.author });
     holds<Same<typeof proof.recordHash, string>>();
-    proof.signatures.get(entry.author)?.signature.length;
+    proof.signatures.get(entry.author)?.signature.length.toFixed();
   }
   const page = await endpoint.history("agent:bob", { limit: 20 });
   holds<Same<typeof page.next, string | undefined>>();
@@ -52,7 +52,7 @@ export async function anEndpointOpensSendsAndIsRead(signal: AbortSignal): Promis
   else holds<Same<typeof result.line, number>>();
   for await (const event of endpoint.events({ signal })) {
     holds<Same<typeof event, EndpointEvent>>();
-    if (event.kind === "post") (event satisfies Post).signedBy.length;
+    if (event.kind === "post") (event satisfies Post).signedBy.length.toFixed();
     if (event.kind === "recovery" && event.waits?.phase === "reanchor") event.waits.missing.join();
   }
   holds<Same<typeof endpoint.state.connection.state, "connecting" | "online" | "offline">>();
@@ -139,9 +139,9 @@ export async function aBackendPublishesReadsAndIsShared(signal: AbortSignal, dat
   holds<Same<NonNullable<typeof meta>["sequenceId"], bigint>>();
   const topic = topics.groupMessages(data);
   for await (const { envelope } of backend.query([topic, { topic, after: 1n }], { limit: 10 })) {
-    if (envelope?.kind === "welcome") envelope.installationKey.byteLength;
+    if (envelope?.kind === "welcome") envelope.installationKey.byteLength.toFixed();
   }
-  for await (const page of backend.query(topic).pages()) page.length;
+  for await (const page of backend.query(topic).pages()) page.length.toFixed();
   (await backend.newest(topic)).get(topic)?.meta.sequenceId.toString();
   const subscription = backend.subscribe(topic, { signal });
   subscription.add({ topic, after: 5n });

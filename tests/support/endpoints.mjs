@@ -222,7 +222,7 @@ export class EndpointPage {
         try {
           const { entries } = await window.agents[agent].endpoint.history(of, { limit: 1_000 });
           return entries.map(({ recordHash }) => recordHash);
-        } catch (error) {
+        } catch {
           // The agent does not know the conversation yet.
           return [];
         }

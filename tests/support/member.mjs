@@ -22,6 +22,7 @@ await respond(0, async () => {
 });
 for await (const line of createInterface({ input: process.stdin })) {
   const { id, source, argument } = JSON.parse(line);
+  // oxlint-disable-next-line no-eval -- The test sends its functions as text.
   void respond(id, async () => (0, eval)(source)(endpoint, argument, { ...client, ...app }));
 }
 await endpoint?.close();

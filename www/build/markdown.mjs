@@ -29,8 +29,8 @@ const RULES = {
     tokens[at].attrSet("alt", textOf(tokens[at]));
     const image = renderer.renderToken(tokens, at, options);
     const dark = tokens[at].meta?.dark;
-    if (dark === undefined) return image;
-    return `<picture><source media="(prefers-color-scheme: dark)" srcset="${addressOf(String(dark))}">${image}</picture>`;
+    if (typeof dark !== "string") return image;
+    return `<picture><source media="(prefers-color-scheme: dark)" srcset="${addressOf(dark)}">${image}</picture>`;
   },
   fence(tokens, at) {
     const [language, label] = tokens[at].info.split(" ");

@@ -46,7 +46,7 @@ const DROPPED = [
   "await Promise.allSettled(all);",
 ];
 
-/** Asserts that `rule` reports each snippet of `refused`, and that no rule reports one of `accepted`. */
+/** Asserts that `rule` reports each snippet of `refused`, and that no rule of ours reports one of `accepted`. */
 function assertRefuses(
   /** @type {string} */ rule,
   /** @type {{ accepted: string[], refused: string[] }} */ { accepted, refused },
@@ -60,8 +60,9 @@ function assertRefuses(
   fs.rmSync(folder, { recursive: true });
   /** @type {{ code: string, filename: string }[]} */
   const diagnostics = JSON.parse(stdout).diagnostics;
+  const ours = diagnostics.filter(({ code }) => !/^(eslint|oxc|typescript|unicorn)\(/.test(code));
   assert.deepEqual(
-    new Map(diagnostics.map(({ code, filename }) => [snippets[Number(path.parse(filename).name)], code])),
+    new Map(ours.map(({ code, filename }) => [snippets[Number(path.parse(filename).name)], code])),
     new Map(refused.map((snippet) => [snippet, `conclave(${rule})`])),
   );
 }

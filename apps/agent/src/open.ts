@@ -43,7 +43,9 @@ export async function openAgent(options: AgentOptions, signal: AbortSignal): Pro
   const { CONCLAVE_CREDENTIAL: credential, CONCLAVE_ADMISSION_TOKEN: admissionToken } = process.env;
   // The lines of `--verbose` would run into the progress line.
   const showsProgress = process.stderr.isTTY && logger.debug === undefined;
-  const showProgress = (text: string): void => void (showsProgress && process.stderr.write(`\r\x1b[K${text}`));
+  const showProgress = (text: string): void => {
+    if (showsProgress) process.stderr.write(`\r\x1b[K${text}`);
+  };
   const endpoint = await Endpoint.open({
     url,
     name: name.replace(/^agent:/, ""),

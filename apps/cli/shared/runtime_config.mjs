@@ -134,6 +134,7 @@ const list = (/** @type {string[]} */ items) => `[\n${items.map((item) => `    (
 function quoted(/** @type {string} */ text) {
   const escaped = text
     .replace(/["\\]/g, "\\$&")
+    // oxlint-disable-next-line no-control-regex -- It escapes them.
     .replace(/[\0-\x1f\x7f]/g, (control) => `\\x${Buffer.from(control).toString("hex")}`);
   return `"${escaped}"`;
 }

@@ -151,7 +151,10 @@ export class World {
 
   setSuspended(user, isSuspended) {
     this.registry.suspended[isSuspended ? "add" : "delete"](user);
-    for (const device of this.devicesOf(user)) isSuspended ? device.noteBarred() : device.engine.reconnect();
+    for (const device of this.devicesOf(user)) {
+      if (isSuspended) device.noteBarred();
+      else device.engine.reconnect();
+    }
   }
 
   notePublished(post, { address, topic }) {

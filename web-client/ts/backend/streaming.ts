@@ -59,7 +59,10 @@ export async function readStream(attempt: Attempt, kind: StreamKind): Promise<vo
   if (isSocket) interest.begin();
   const stream = open(attempt, kind, isSocket ? [] : interest.registerAll());
   // A body's topics are fixed by its request.
-  const update = isSocket ? updateSender(attempt, stream) : () => void (interest.hasUnread && attempt.restart());
+  const restartIfUnread = (): void => {
+    if (interest.hasUnread) attempt.restart();
+  };
+  const update = isSocket ? updateSender(attempt, stream) : restartIfUnread;
   attempt.onChange = update;
   update();
   const probe = isSocket ? encode(subscribe.input, { request: { case: "ping", value: { nonce: 1n } } }) : undefined;

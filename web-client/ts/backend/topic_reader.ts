@@ -126,7 +126,8 @@ export class TopicReader {
   async #read(attempt: Attempt, progress: Progress): Promise<void> {
     if (this.#interest.size === 0) {
       attempt.onChange = attempt.restart;
-      return void (await whenAborted(attempt.signal));
+      await whenAborted(attempt.signal);
+      return;
     }
     const [kind, fallback] = this.#shouldPoll ? [] : usableStreams(attempt);
     this.#shouldPoll = kind === undefined;

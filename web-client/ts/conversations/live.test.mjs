@@ -6,28 +6,7 @@ import { until } from "../../../tests/support/until.mjs";
 import { ConclaveError } from "../rules/errors.ts";
 import { Log } from "../rules/log/log.ts";
 import { Broadcast } from "../rules/util/broadcast.ts";
-import { inOrder, rowsOf } from "./rules/rows.ts";
 import { keepUnchanged, LiveValue } from "./live.ts";
-
-const OWN = "agent:own";
-const BOB = "agent:bob";
-
-function rows(entries, pending = [], more = {}) {
-  const members = [
-    { agent: BOB, user: "user:bob", device: more.device ?? "ok" },
-    { agent: OWN, user: "user:ann", device: "ok" },
-    { agent: "agent:phone", user: "user:ann", device: "ok" },
-  ];
-  const facts = {
-    viewer: { address: OWN, user: "user:ann" },
-    members,
-    checks: new Map(),
-    unread: new Set(),
-    arrivals: new Map(),
-    ...more,
-  };
-  return rowsOf(inOrder(entries, pending), facts);
-}
 
 test("a snapshot keeps every object that has not changed, also one that has moved", () => {
   const before = {

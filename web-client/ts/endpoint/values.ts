@@ -93,8 +93,12 @@ export function valuesOf(client: EndpointClient, isExempt = false): Values {
     client.call("writeValue", [keyOf(key), json, expected, JSON.stringify(others), isExempt]);
   const values: Values = {
     get: async (key) => parse(await read(key)),
-    put: async (key, value) => void (await write(key, jsonOf(value), ANY)),
-    delete: async (key) => void (await write(key, "", ANY)),
+    put: async (key, value) => {
+      await write(key, jsonOf(value), ANY);
+    },
+    delete: async (key) => {
+      await write(key, "", ANY);
+    },
     putIfAbsent: async (key, value) => parse((await write(key, jsonOf(value), ""))[1]),
     update: (key, change) => values.updateIndexed(key, change, () => NO_ENTRIES),
 

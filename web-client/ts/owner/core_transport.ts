@@ -104,7 +104,10 @@ export class CoreTransport {
       this.#limitWaits.end(abort);
     });
     // The module also cancels a call that has ended. Aborting it would build an exception with a stack trace for nobody.
-    return { outcome, cancel: () => void (isRunning && abort.abort()) };
+    const cancel = (): void => {
+      if (isRunning) abort.abort();
+    };
+    return { outcome, cancel };
   }
 
   open_feed(listener: (event: FeedEvent) => void): Feed {

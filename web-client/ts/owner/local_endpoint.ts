@@ -178,7 +178,9 @@ export const OPERATIONS = {
   clearStatistics: operation([], ({ connection }) => connection.counters.clear()),
   wake: operation([], ({ handle }) => handle.wake()),
   markDue: operation([String, String], ({ handle }, topic, sequenceId) => handle.mark_due(topic, BigInt(sequenceId))),
-  load: operation([String], async ({ handle }, address) => void (await handle.conversations(address))),
+  load: operation([String], async ({ handle }, address) => {
+    await handle.conversations(address);
+  }),
   pushRound: operation([], ({ push }) => push.round()),
   sweep: operation([String], sweep),
   scrub: operation([String], ({ handle }, after) => handle.scrub(after)),

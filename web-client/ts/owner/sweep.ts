@@ -32,11 +32,11 @@ export async function sweep({ handle, push, connection }: Parts, after: string):
   const request = { topics: [...byHex.keys()].map(topicToWire), includeFullEnvelope: false };
   const newest = byHex.size > 0 ? await callOnce(connection, QUERY_NEWEST, request, { timeoutMs: QUERY_MS_MAX }) : [];
   const metas = new Map(newest.map(({ meta }) => [meta.topic, meta]));
-  const marking = [...byHex].map(([hex, read]) => {
+  const marking = [...byHex].flatMap(([hex, read]) => {
     const meta = metas.get(hex);
     const storedMs = Number((meta?.serverNs ?? 0n) / 1_000_000n) - connection.clockOffsetMs;
     const unreadId = unreadUpTo(read, meta && { sequenceId: meta.sequenceId, storedMs });
-    return unreadId === undefined ? undefined : handle.mark_due(read.topic, unreadId);
+    return unreadId === undefined ? [] : [handle.mark_due(read.topic, unreadId)];
   });
   await Promise.all(marking);
   if (next === null) await handle.swept();

@@ -287,7 +287,10 @@ export class TabClient implements EndpointClient {
   async #leave(reason?: typeof SUSPENDED): Promise<void> {
     this.#presence.leave(reason);
     const { ownership } = this.#election;
-    if (ownership === undefined) return void (await this.#presence.left);
+    if (ownership === undefined) {
+      await this.#presence.left;
+      return;
+    }
     this.#stopServing();
     try {
       await ownership.closeEndpoint();

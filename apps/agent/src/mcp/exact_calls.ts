@@ -33,7 +33,8 @@ export class ExactCalls extends Transform {
 
 /** @throws {@link AgentError} `content-invalid` if a call's `_meta` has the note. */
 export function requireExact(meta: Readonly<Record<string, unknown>> | undefined): void {
-  if (meta?.[NOTE] !== undefined) throw new AgentError("content-invalid", `${meta[NOTE]}. Nothing was sent`);
+  const note = meta?.[NOTE];
+  if (typeof note === "string") throw new AgentError("content-invalid", `${note}. Nothing was sent`);
 }
 
 function noted(line: Buffer): Buffer | string {

@@ -29,7 +29,9 @@ export function serveWith(endpoint: Endpoint, handler: Handler, serving: Serving
     const output = await handler(messageView({ id, standing, message }), signal);
     if (!reply) return undefined;
     // The program has succeeded, so a reply that cannot be sent must not run it again.
-    const drop = (error: unknown): undefined => void log("reply-dropped", id, message.sender, report(error).message);
+    const drop = (error: unknown): undefined => {
+      log("reply-dropped", id, message.sender, report(error).message);
+    };
     if (!(await allowlist.require(endpoint, message.address).then(() => true, drop))) return undefined;
     try {
       return replyText(output);

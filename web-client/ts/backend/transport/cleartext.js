@@ -35,7 +35,7 @@ function proxyEnvironment() {
   const deno = Reflect.get(globalThis, "Deno");
   // Without the permission, Deno would prompt or throw.
   if (deno) return deno.permissions.querySync?.({ name: "env" }).state === "granted" ? deno.env.toObject() : {};
-  const { env = {}, execArgv } = process ?? {};
-  const isOn = env.NODE_USE_ENV_PROXY === "1" || `${execArgv} ${env.NODE_OPTIONS}`.includes("--use-env-proxy");
+  const env = process?.env ?? {};
+  const isOn = env.NODE_USE_ENV_PROXY === "1" || `${process?.execArgv} ${env.NODE_OPTIONS}`.includes("--use-env-proxy");
   return isOn || "Bun" in globalThis ? env : {};
 }

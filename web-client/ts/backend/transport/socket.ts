@@ -73,7 +73,9 @@ export function connectEarly(url: string, signal: AbortSignal): () => WebSocket 
     const isUsable =
       taken?.readyState === WebSocket.CONNECTING ||
       (taken?.readyState === WebSocket.OPEN && taken.protocol === CALLS_SUBPROTOCOL);
-    return isUsable ? taken : void taken?.close();
+    if (isUsable) return taken;
+    taken?.close();
+    return undefined;
   };
   const drop = () => take()?.close();
   const timer = setTimeout(drop, START_MS);

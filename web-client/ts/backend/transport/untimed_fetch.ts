@@ -17,6 +17,7 @@ const globalDispatcher = (version: number): Dispatcher | undefined =>
  */
 function untimedDispatcher(): Dispatcher | undefined {
   // Node creates the dispatcher at the first use of any class of `fetch`.
+  // oxlint-disable-next-line typescript/no-meaningless-void-operator -- The getter does the work.
   void globalThis.Headers;
   const first = globalDispatcher(1);
   const second = globalDispatcher(2);

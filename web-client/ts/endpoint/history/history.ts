@@ -190,6 +190,7 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
     this.#options = { ...options };
   }
 
+  // oxlint-disable-next-line unicorn/no-thenable -- `await` reads one page.
   then<A = HistoryPage, B = never>(
     onPage?: ((page: HistoryPage) => A | PromiseLike<A>) | null,
     onError?: ((reason: unknown) => B | PromiseLike<B>) | null,

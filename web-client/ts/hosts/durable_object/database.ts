@@ -36,7 +36,7 @@ export function refuseOlderTables({ sql }: ObjectStorage): void {
   if (table === undefined) return;
   throw new ConclaveError(
     "pre-reset",
-    `the table ${table["name"]} is from version 0.5.0 or earlier, and can no longer be read: use the build that wrote it, or delete the object's storage. If the table is your app's own, rename it`,
+    `the table ${String(table["name"])} is from version 0.5.0 or earlier, and can no longer be read: use the build that wrote it, or delete the object's storage. If the table is your app's own, rename it`,
   );
 }
 

@@ -104,7 +104,7 @@ export class SqliteDatabase implements Database {
    * for example because its file was deleted. The engine no longer knows what the agent has signed, so it must not write.
    */
   #readFence(): string {
-    return `${this.#pragma("data_version")} ${this.#medium.identity()}`;
+    return `${this.#pragma("data_version")} ${String(this.#medium.identity())}`;
   }
 
   #overtaken(): ConclaveError {

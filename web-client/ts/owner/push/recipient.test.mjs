@@ -44,7 +44,8 @@ class World {
         this.fault();
         this.row = row;
         for (const [name, round] of rounds)
-          round === undefined ? this.rounds.delete(name) : this.rounds.set(name, round);
+          if (round === undefined) this.rounds.delete(name);
+          else this.rounds.set(name, round);
         this.fault();
       },
       rounds: async (names) => new Map([...this.rounds].filter(([name]) => names.includes(name))),

@@ -30,6 +30,7 @@ const MIXED_WORD = new RegExp(`[A-Za-z]${LIKE_LATIN}|${LIKE_LATIN}[A-Za-z]`, "u"
 
 /** With these, two keys can look the same: unusual blanks, direction controls, accents as separate characters, and styled letters. */
 const KEY_VARIANT =
+  // oxlint-disable-next-line no-misleading-character-class -- It looks for single code points.
   /[\xa0\xaa\xb5\xba\u0132-\u0133\u013f-\u0140\u0149\u017f\u01c4-\u01cc\u01f1-\u01f3\u02b0-\u02b8\u02e0-\u02e4\u0300-\u0374\u037e\u0387\u03f2\u03f9\u061c\u0958-\u095f\u1100-\u11ff\u1d2c-\u1dbf\u1f71-\u1f7d\u2000-\u200a\u200e-\u200f\u2011\u2024-\u2026\u202a-\u202f\u205f-\u209f\u2100-\u217f\u2460-\u24ff\u2e80-\u3000\u3099-\u309a\u3250-\u33ff\uf900-\ufdff\ufe30-\uffef\u{1ccd6}-\u{1ccf9}\u{1d400}-\u{1d7ff}\u{1ee00}-\u{1eeff}\u{1f100}-\u{1f1af}\u{1fbf0}-\u{1fbf9}\u{2f800}-\u{2fa1d}]/u;
 
 const RIGHT_TO_LEFT_CHARACTER = new RegExp(`[${RIGHT_TO_LEFT}]`, "u");

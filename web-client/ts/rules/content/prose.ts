@@ -17,6 +17,7 @@ const LIKE_CODE = /[\d#$%&+/=@\\_|~]|[.:][A-Za-z]/;
 const SOFT_HYPHEN = /* @__PURE__ */ new RegExp(String.raw`(?<=${CASED}|[\u0300-\u036f])\xad(?=${CASED})`, "g");
 
 /** One character at either end of a word. Inside a word, it could turn "nowhere" into "now here". */
+// oxlint-disable-next-line no-misleading-character-class -- It looks for single code points.
 const AT_EDGE = /^[\u200b\u200c\u200e\u2060\ufe0f\ufeff]|[\u200b\u200e\u2060\ufeff]$/g;
 
 /** Chooses one way to draw a Chinese character, as in many Japanese names. */

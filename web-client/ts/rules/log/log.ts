@@ -83,7 +83,9 @@ export class Log {
 
   /** {@link failed} as the handler for a promise's `catch`. */
   onFailure(work: string, fields?: Fields): (error: unknown) => undefined {
-    return (error) => void this.failed(work, error, fields);
+    return (error) => {
+      this.failed(work, error, fields);
+    };
   }
 
   /** Logs a line, unless its rate limit is reached. */

@@ -101,7 +101,8 @@ function innermost(error) {
   };
   for (let depth = 0, next = error; next !== undefined && next !== null && depth < DEPTH_MAX; depth += 1) {
     if (typeof next !== "object")
-      return typeof next === "string" || depth === 0 ? { code: "", text: `${next}` } : found;
+      // oxlint-disable-next-line typescript/no-base-to-string -- It is no object here.
+      return typeof next === "string" || depth === 0 ? { code: "", text: String(next) } : found;
     const { code, message, cause, errors } = /** @type {Record<string, unknown>} */ (next);
     const name = typeof code === "string" ? code : "";
     const text = typeof message === "string" && message !== "" ? message : name;

@@ -9,7 +9,9 @@ export class KeyedQueue<Name> {
   /** Runs `job` after the earlier jobs of this name, also if one of them has failed. */
   run<T>(name: Name, job: () => Promise<T>): Promise<T> {
     const result = (this.#last.get(name) ?? Promise.resolve()).then(job);
-    const forget = (): void => void (this.#last.get(name) === last && this.#last.delete(name));
+    const forget = (): void => {
+      if (this.#last.get(name) === last) this.#last.delete(name);
+    };
     const last = settlementOf(result).then(forget);
     this.#last.set(name, last);
     return result;

@@ -5,7 +5,10 @@ export async function readBody(body: ReadableStream | null, bytesMax: number): P
   let length = 0;
   for (let piece = await reader?.read(); piece?.done === false; piece = await reader?.read()) {
     const bytes = piece.value as Uint8Array<ArrayBuffer>;
-    if ((length += bytes.length) > bytesMax) return void (await reader?.cancel());
+    if ((length += bytes.length) > bytesMax) {
+      await reader?.cancel();
+      return undefined;
+    }
     pieces.push(bytes);
   }
   return new Blob(pieces);
