@@ -1,0 +1,54 @@
+// Tests which refusals make a call try again with a new token or proof.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ProofSource } from "./agent_proof.ts";
+import { CallCredentials } from "./call_credentials.ts";
+import { CredentialSource } from "./credential.ts";
+import { ErrorInfoSchema, StatusSchema } from "./protobuf.ts";
+import { CallFailure } from "./status.ts";
+import { encode } from "./wire.ts";
+
+function refusal(code, reason = "") {
+  const info = { typeUrl: `/${ErrorInfoSchema.typeName}`, value: encode(ErrorInfoSchema, { reason }) };
+  return new CallFailure({ code, message: "", isFromServer: true, details: encode(StatusSchema, { details: [info] }) });
+}
+const TOKEN = refusal("unauthenticated");
+const PROOF = refusal("unauthenticated", "AGENT_PROOF_REFUSED");
+
+function numbered(name) {
+  let count = 0;
+  return () => `${name}${(count += 1)}`;
+}
+
+/** Returns a line for each failure: what the attempt sent, and then `retry` or the code that ends the call. */
+async function attempts(failures, credential = numbered("token")) {
+  const proofs = new ProofSource(async () => "deployment");
+  proofs.sign = numbered("proof");
+  const credentials = new CallCredentials(new CredentialSource(credential), proofs);
+  const lines = [];
+  for (const failure of failures) {
+    const caller = await credentials.next();
+    const decision = credentials.failed(failure, caller);
+    lines.push(`${caller.token} ${caller.proof} ${decision.end?.code ?? decision}`);
+  }
+  return lines;
+}
+
+test("a call renews its proof once and its token once", async () => {
+  assert.deepEqual(await attempts([PROOF, TOKEN, TOKEN]), [
+    "token1 proof1 retry",
+    "token1 proof2 retry",
+    "token2 proof2 unauthenticated",
+  ]);
+});
+
+test("a proof that is refused twice ends the call with a failure that may pass", async () => {
+  assert.deepEqual(await attempts([PROOF, PROOF]), ["token1 proof1 retry", "token1 proof2 unavailable"]);
+});
+
+test("a fixed token, a retired device and any other failure get no second attempt", async () => {
+  assert.deepEqual(await attempts([TOKEN], "fixed"), ["fixed proof1 unauthenticated"]);
+  assert.deepEqual(await attempts([refusal("permission-denied", "DEVICE_RETIRED")]), ["token1 proof1 unavailable"]);
+  assert.deepEqual(await attempts([refusal("internal")]), ["token1 proof1 internal"]);
+});

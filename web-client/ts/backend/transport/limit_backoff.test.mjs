@@ -1,0 +1,25 @@
+// Tests which calls wait at a rate limit, and for how long.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { LimitBackoff } from "./limit_backoff.ts";
+
+/** The waits of a call that is refused 20 times. */
+function waitsOf(waiter, delayMs) {
+  const backoff = new LimitBackoff();
+  return Array.from({ length: 20 }, () => backoff.next(delayMs, waiter)).filter((waitMs) => waitMs !== undefined);
+}
+const counts = (delayMs) => ["app", "joining", "running"].map((waiter) => waitsOf(waiter, delayMs).length);
+
+test("only a running endpoint waits more than ten times", () => {
+  assert.deepEqual(counts(10_000), [10, 10, 20]);
+});
+
+test("only a joining endpoint refuses to wait more than ten seconds", () => {
+  assert.deepEqual(counts(10_001), [10, 0, 20]);
+});
+
+test("each wait is the limit's delay and a growing back-off", (t) => {
+  t.mock.method(Math, "random", () => 0.5);
+  assert.deepEqual(waitsOf("app", 1_000).slice(0, 3), [1_100, 1_200, 1_400]);
+});

@@ -1,0 +1,56 @@
+/** One attempt of a unary call: it sends the request, and expects exactly one message before the deadline. */
+import type { Bytes } from "../../rules/util/bytes.js";
+import { startTimer } from "../../time/timer.js";
+import { request, type RequestOptions, type ResponseStream } from "./response.js";
+import { CallFailure, localEnd } from "./status.js";
+
+/** The answer to a unary call. */
+export interface Answer {
+  readonly message: Uint8Array;
+  /** The Router instance that answered, where the response names it. */
+  readonly routerInstance: string | undefined;
+}
+
+/** @throws {@link CallFailure}, or the signal's reason. */
+export async function sendUnary(
+  path: string,
+  body: Bytes,
+  options: Omit<RequestOptions, "signal"> & { readonly timeoutMs: number },
+  signal: AbortSignal | undefined,
+): Promise<Answer> {
+  const { timeoutMs } = options;
+  const abort = new AbortController();
+  const stop = () => abort.abort(signal?.reason);
+  let isLate = false;
+  const cancelDeadline = startTimer(() => {
+    isLate = true;
+    abort.abort();
+  }, timeoutMs);
+  signal?.addEventListener("abort", stop);
+  try {
+    signal?.throwIfAborted();
+    return await answerOf(await request(path, body, { ...options, signal: abort.signal }));
+  } catch (thrown) {
+    signal?.throwIfAborted();
+    if (isLate) throw new CallFailure(localEnd("deadline-exceeded", `no answer within ${timeoutMs} ms`));
+    throw thrown;
+  } finally {
+    cancelDeadline();
+    signal?.removeEventListener("abort", stop);
+  }
+}
+
+async function answerOf({ routerInstance, arrivals }: ResponseStream): Promise<Answer> {
+  let messages = 0;
+  let message = new Uint8Array();
+  for await (const arrival of arrivals) {
+    if ("message" in arrival) {
+      messages += 1;
+      message = arrival.message as Bytes;
+      continue;
+    }
+    if (arrival.end.code !== "ok") throw new CallFailure(arrival.end, routerInstance);
+  }
+  if (messages === 1) return { message, routerInstance };
+  throw new CallFailure(localEnd("internal", `a unary response of ${messages} messages`), routerInstance);
+}
