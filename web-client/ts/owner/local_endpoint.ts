@@ -26,7 +26,7 @@ import { listValues, type RawValue, readValue, writeValue } from "./value_rows.j
 import { isCurrent, migrateValues, readValuesVersion, refusalOf } from "./values_version.js";
 import { OpenedReports } from "./opened_reports.js";
 import { PushReconciler } from "./push/reconciler.js";
-import type { Target } from "./push/recipient.js";
+import type { Target } from "./push/rules/recipient_state.js";
 import { Sends } from "./sends.js";
 import { untilSettled } from "./settled.js";
 import { sweep } from "./sweep.js";

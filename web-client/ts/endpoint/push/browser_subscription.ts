@@ -7,7 +7,7 @@ import { type SubscriptionFacts, subscriptionStep } from "../../rules/push.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { isError } from "../../rules/util/kinds.js";
-import type { Target } from "../../owner/push/recipient.js";
+import type { Target } from "../../owner/push/rules/recipient_state.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 
 type BrowserTarget = Extract<Target, { kind: "browser" }>;

@@ -5,7 +5,7 @@
 import { optionCheck } from "../../rules/util/options.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import { BrowserSubscription } from "./browser_subscription.js";
-import type { Target } from "../../owner/push/recipient.js";
+import type { Target } from "../../owner/push/rules/recipient_state.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import { isBytes, isUrl } from "../../rules/util/kinds.js";

@@ -9,7 +9,7 @@ import type { Handle } from "../../conclave_web_client.js";
 import { type ConclaveError, hasCode } from "../../rules/errors.js";
 import { isLive, isReportDue, newestFirst, shortageError } from "../../rules/object/subscriptions.js";
 import { fromCore } from "../../wasm/core_errors.js";
-import type { Rounds } from "./recipient.js";
+import type { Rounds } from "./rules/subscription_diff.js";
 import type { PushRows } from "./rows.js";
 
 /** The sample's size for each subscription that must go. If half of all topics are dead, one in 4 billion samples has no dead one. */

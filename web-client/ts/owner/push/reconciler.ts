@@ -21,16 +21,10 @@ import type { CoreTransport } from "../core_transport.js";
 import type { EventHub } from "../event_hub.js";
 import { callPush, GET_KEY, pushError } from "./calls.js";
 import { SubscriptionEviction } from "./eviction.js";
-import {
-  type TopicWithKey,
-  type ReadView,
-  Recipient,
-  RENEW_MS,
-  type Rounds,
-  type Target,
-  type View,
-} from "./recipient.js";
+import { type ReadListing, Recipient, RENEW_MS } from "./recipient.js";
 import { PushRows } from "./rows.js";
+import type { Target } from "./rules/recipient_state.js";
+import type { Listing, Rounds, TopicWithKey } from "./rules/subscription_diff.js";
 
 /** The least time between two updates in the background, so that a flood of invitations shares its calls and its writes. */
 const GAP_MS = 250;
@@ -186,20 +180,20 @@ export class PushReconciler {
   /** Runs `change` and an update, after all earlier ones. The update sees the engine's topics, and `more`. */
   #update(
     change?: (recipient: Recipient) => Promise<void>,
-    more?: () => Promise<View>,
+    more?: () => Promise<Listing>,
   ): Promise<ConclaveError | undefined> {
     const result = this.#free.then(async () => {
       const recipient = await this.#recipient;
       await change?.(recipient);
       let own: TopicWithKey[] = [];
-      const readView = async (target: Target): Promise<View> => {
+      const readListing = async (target: Target): Promise<Listing> => {
         const others = await more?.();
         own = await this.#listed(target);
         const stored = others?.stored ?? (this.#isLazy ? new Map() : await this.#rows.between());
         const covers = others?.covers ?? (() => !this.#isLazy);
         return { listed: [...new Map([...own, ...(others?.listed ?? [])])], covers, stored };
       };
-      let problem = await this.#send(recipient, readView);
+      let problem = await this.#send(recipient, readListing);
       if (this.#eviction !== undefined && problem?.code === "resource-exhausted") {
         const replace = async (stored: Rounds) =>
           !(await this.#send(recipient, async () => ({ listed: own, covers: () => false, stored })));
@@ -219,8 +213,8 @@ export class PushReconciler {
     return result;
   }
 
-  #send(recipient: Recipient, readView: ReadView): Promise<ConclaveError | undefined> {
-    return recipient.update(readView).catch((thrown: unknown) => {
+  #send(recipient: Recipient, readListing: ReadListing): Promise<ConclaveError | undefined> {
+    return recipient.update(readListing).catch((thrown: unknown) => {
       // A failure of the store has an event of its own.
       if (hasCode(thrown, ...REPORTED_CODES)) this.#report(true, thrown);
       throw thrown;

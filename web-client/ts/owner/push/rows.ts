@@ -7,7 +7,8 @@ import type { Shortage } from "../../rules/object/subscriptions.js";
 import type { Change, Database, Row } from "../../hosts/host.js";
 import { rowAt, rowsAfter } from "../../hosts/lookups.js";
 import { readRows } from "../../hosts/rows.js";
-import type { Rounds, Dependencies } from "./recipient.js";
+import type { Dependencies } from "./recipient.js";
+import type { Rounds } from "./rules/subscription_diff.js";
 
 /** See `src/store/mod.rs`. */
 const TABLE = "local";

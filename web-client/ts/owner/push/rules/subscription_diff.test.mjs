@@ -1,0 +1,37 @@
+// Tests which subscriptions one call adds and removes. Each letter is a topic.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { RecipientState } from "./recipient_state.ts";
+import { SubscriptionDiff } from "./subscription_diff.ts";
+
+/** The recipient was registered in round 1, and is in round 2. The listing covers every topic but `z`. */
+function batchOf(listed, stored, row, capacity = Infinity) {
+  const diff = new SubscriptionDiff({
+    listed: listed.split("").map((topic) => [topic, undefined]),
+    covers: (topic) => topic !== "z",
+    stored: new Map(Object.entries(stored)),
+  });
+  const batch = diff.next(new RecipientState({ firstRound: 1, round: 2, unsure: [], ...row }), capacity);
+  return { ...batch, adds: batch.adds.map(([topic]) => topic).join(""), removes: batch.removes.join("") };
+}
+
+test("a topic of an earlier round is sent again, and counts as new only if an earlier recipient had it", () => {
+  const { adds, growth } = batchOf("abc", { a: 2, b: 1, c: 0 }, { count: 2 });
+  assert.deepEqual([adds, growth], ["bc", 1]);
+});
+
+test("the topics of an unanswered call are sent again, if the update sees them", () => {
+  const { adds, removes, growth } = batchOf("a", { a: 2 }, { count: 1, unsure: ["a", "b", "z"] });
+  assert.deepEqual([adds, removes, growth], ["a", "b", 0]);
+});
+
+test("subscriptions that the update does not see use up capacity, and the end of the list gives way", () => {
+  const { adds, removes, lacking } = batchOf("abc", { c: 2 }, { count: 9 }, 10);
+  assert.deepEqual([adds, removes, lacking], ["ab", "c", 1]);
+});
+
+test("after a refusal the capacity is halfway to what was taken, or half if even that is refused", () => {
+  assert.equal(batchOf("abcdef", { a: 2, b: 2 }, { count: 2 }).smallerCapacity, 4);
+  assert.equal(batchOf("ab", { a: 1, b: 1 }, { count: 2 }).smallerCapacity, 1);
+});
