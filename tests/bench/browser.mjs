@@ -1,23 +1,29 @@
 // `cargo xtask bench browser`: what a person's page costs in Chromium. docs/benchmarks.md explains the rows.
 
 import { Machine, RUNTIMES } from "../support/machine.mjs";
+import { WITH_USERS } from "../support/users.mjs";
+import { visit } from "./browser/first_visit.mjs";
 import { missed } from "./browser/missed.mjs";
-import { post } from "./browser/post.mjs";
-import { ReadersBrowser } from "./browser/readers_browser.mjs";
-import { large, start } from "./browser/start.mjs";
+import { counts, post } from "./browser/post.mjs";
+import { compareStarts, large, start } from "./browser/start.mjs";
+import { isComparison } from "./support/builds.mjs";
 import { chosenParts } from "./support/figures.mjs";
 import { RAISED_LIMITS } from "./support/load.mjs";
 
-const PARTS = { start, large, missed, post };
+const WITHOUT_LOGIN = isComparison ? { start: compareStarts } : { start, large, missed };
+const WITH_LOGIN = { post, counts, visit };
+const PARTS = { ...WITHOUT_LOGIN, ...WITH_LOGIN };
 
-const machine = new Machine(RUNTIMES.Node);
-await machine.start(RAISED_LIMITS);
-try {
-  for (const name of chosenParts(Object.keys(PARTS))) {
-    await using browser = await ReadersBrowser.launch(machine.url);
-    await PARTS[name](browser, machine);
-    await machine.stopChildren();
+const chosen = chosenParts(Object.keys(PARTS));
+if (chosen.length === 0) console.error(`CONCLAVE_BENCH_PARTS names none of: ${Object.keys(PARTS).join(", ")}`);
+
+for (const name of chosen) {
+  console.error(`preparing the part "${name}"`);
+  const machine = new Machine(RUNTIMES.Node);
+  try {
+    await machine.start({ ...RAISED_LIMITS, ...(name in WITH_LOGIN && WITH_USERS) });
+    await PARTS[name](machine);
+  } finally {
+    await machine.stop();
   }
-} finally {
-  await machine.stop();
 }

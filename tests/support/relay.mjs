@@ -27,6 +27,8 @@ export class Relay {
   #lastNumber = 0;
   /** Settles when bytes may pass. */
   #open = Promise.resolve();
+  /** Settles when the bytes that clients send now may pass. */
+  #sentMayPass = Promise.resolve();
   /** How many more bytes subscriptions may receive before they wait for `released`. */
   #subscriptions = { bytesLeft: Infinity, released: Promise.resolve() };
   #busyUntilMs = 0;
@@ -58,6 +60,14 @@ export class Relay {
     /** @type {PromiseWithResolvers<void>} */
     const { promise, resolve } = Promise.withResolvers();
     this.#open = promise;
+    return resolve;
+  }
+
+  /** Holds what clients send from now until the next call of this method. The returned function lets that pass. Answers pass at once. */
+  holdSent() {
+    /** @type {PromiseWithResolvers<void>} */
+    const { promise, resolve } = Promise.withResolvers();
+    this.#sentMayPass = promise;
     return resolve;
   }
 
@@ -108,9 +118,10 @@ export class Relay {
       note("sends", message.length, method && `socket ${method}`);
     });
     client.on("data", (/** @type {Buffer} */ bytes) => {
+      const mayPass = this.#sentMayPass;
       if (connection.isSocket) {
         readMessages(bytes);
-        return up(() => server.write(bytes));
+        return up(() => mayPass.then(() => server.write(bytes)));
       }
       // Compressed messages could not be read here.
       const text = this.editRequest(bytes.toString("latin1").replace(/^sec-websocket-extensions:.*\r\n/im, ""));
@@ -119,7 +130,7 @@ export class Relay {
       newestCall.missingBytes = Math.max(0, newestCall.missingBytes - text.length);
       if (event.call) isSubscription = event.call.includes("Subscribe");
       connection.isSocket = /^upgrade: websocket/im.test(text);
-      up(() => server.write(text, "latin1"));
+      up(() => mayPass.then(() => server.write(text, "latin1")));
     });
     server.on("data", (bytes) => {
       const text = bytes

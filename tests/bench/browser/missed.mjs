@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { isQuick, reportTurns, reportValue } from "../support/figures.mjs";
 import { median } from "../support/load.mjs";
 import { Peers, textOf } from "./peers.mjs";
+import { ReadersBrowser } from "./readers_browser.mjs";
 
 const MISSED = Number(process.env.CONCLAVE_BENCH_POSTS ?? (isQuick ? 30 : 300));
 const TURNS = isQuick ? 1 : 2;
@@ -58,7 +59,8 @@ async function missedAmong(size, browser, machine) {
   );
 }
 
-export async function missed(browser, machine) {
+export async function missed(machine) {
+  await using browser = await ReadersBrowser.launch(machine.url);
   for (const size of [2, 4]) {
     await missedAmong(size, browser, machine);
     await machine.stopChildren();

@@ -1,15 +1,16 @@
-// The app that the benchmark loads. It opens an endpoint, subscribes to the list and to one conversation, and marks that as read.
+// The app whose start is measured. It opens an endpoint, subscribes to the list and to one conversation, and marks that as read.
 // It draws nothing, because that cost is the app's own. Times are in milliseconds since the navigation began.
 
-import { conversation, conversations, Endpoint } from "client";
+import { Endpoint } from "@conclave/client";
+import { conversation, conversations } from "@conclave/client/app";
 
 /**
  * `address` is the open conversation, and `newest` the text to wait for there.
- * A `bare` page has no views, and acknowledges `messages()`. A `late` one shows no early rows.
+ * A `late` page shows no early rows.
  */
-const { options, address, newest, bare, late } = JSON.parse(new URLSearchParams(location.search).get("app"));
+const { options, address, newest, late } = JSON.parse(new URLSearchParams(location.search).get("app"));
 
-const seen = { list: undefined, view: undefined, acknowledged: 0, longestTaskMs: 0 };
+const seen = { list: undefined, view: undefined, longestTaskMs: 0 };
 let changed = Promise.withResolvers();
 
 function note(change) {
@@ -34,13 +35,6 @@ const longTasks = new PerformanceObserver((tasks) => {
   seen.longestTaskMs = Math.max(seen.longestTaskMs, ...tasks.getEntries().map(({ duration }) => duration));
 });
 
-async function acknowledgeAll(endpoint) {
-  for await (const { acknowledge } of endpoint.messages()) {
-    await acknowledge();
-    note({ acknowledged: seen.acknowledged + 1 });
-  }
-}
-
 function subscribe(endpoint) {
   // Not earlier: running the scripts is a long task of every start.
   longTasks.observe({ type: "longtask" });
@@ -53,9 +47,9 @@ function subscribe(endpoint) {
 }
 
 const readable = Promise.withResolvers();
-const opened = Endpoint.open({ ...options, ...(!bare && !late && { onReadable: readable.resolve }) });
+const opened = Endpoint.open({ ...options, ...(!late && { onReadable: readable.resolve }) });
 opened.then(readable.resolve, fail);
-readable.promise.then(bare ? acknowledgeAll : subscribe).catch(fail);
+readable.promise.then(subscribe).catch(fail);
 
 const newestRow = () => seen.view?.rows.at(-1);
 const openLine = () => seen.list?.conversations.find((line) => line.address === address);
@@ -83,9 +77,9 @@ window.app = {
   async started() {
     const endpoint = await opened;
     // Early rows lack the unread marks, so the page reads everything again.
-    if (!bare) await Promise.all([conversations(endpoint).load(), conversation(endpoint, address).load()]);
+    await Promise.all([conversations(endpoint).load(), conversation(endpoint, address).load()]);
     await endpoint.settled({ quietMs: 0 });
-    return { ms: performance.now(), ...(!bare && shown()) };
+    return { ms: performance.now(), ...shown() };
   },
 
   /** Resolves when the conversation has `posts` certified posts, and the view and the list show them as read. */
@@ -94,9 +88,6 @@ window.app = {
     const ms = await when(() => isLoaded() && shown().posts === posts && seen.view.unread === 0 && isListed());
     return { ms, longestTaskMs: seen.longestTaskMs, ...shown() };
   },
-
-  /** Resolves when a bare page has acknowledged `count` messages. */
-  hasAcknowledged: (count) => when(() => seen.acknowledged === count),
 
   /** Sends a post, and resolves when it has left. */
   async send(text) {

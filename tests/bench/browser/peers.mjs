@@ -1,5 +1,7 @@
 // The other members of a reader's conversation. They run in Node, so that their work is not the browser's.
 
+import { loginOf } from "../../support/users.mjs";
+
 /** The text of a conversation's post with this number, from 1. It has 100 bytes. */
 export const textOf = (number) => `Post ${number} `.padEnd(100, "x");
 
@@ -35,6 +37,15 @@ export class Peers {
     peers.#ownAddress = count === 1 ? `agent:${reader}` : group;
     peers.#members = await Promise.all(names.map((name) => machine.member(name)));
     await peers.#inAll(acknowledgeAll);
+    return peers;
+  }
+
+  /** Starts a device of `user`, for a conversation with the agent at `readerAddress`. */
+  static async startUser(machine, user, readerAddress) {
+    const peers = new Peers();
+    peers.#ownAddress = readerAddress;
+    peers.#members = [await machine.member(undefined, { credential: await loginOf(user) })];
+    [peers.address] = await peers.#inAll((endpoint) => endpoint.address);
     return peers;
   }
 

@@ -1,53 +1,141 @@
-// What a received post costs a page with its views, against a page that only reads and acknowledges `messages()`.
+// What a received post costs a user's page with `<Chat>` and a list, and a page that only reads and acknowledges `messages()`.
+// `post` measures the CPU time. `counts` counts the calls of the browser in a run of its own, because counting costs time.
 
-import assert from "node:assert/strict";
+import { until } from "../../support/until.mjs";
+import { loginOf } from "../../support/users.mjs";
+import { BUILDS, inTurns, isComparison, reportBuilds } from "../support/builds.mjs";
 import { isQuick, reportTurns } from "../support/figures.mjs";
+import { itemised, KINDS } from "./call_counts.mjs";
 import { Peers, textOf } from "./peers.mjs";
+import { ReadersBrowser } from "./readers_browser.mjs";
 import { CONVERSATIONS } from "./start.mjs";
 
-const TURNS = isQuick ? 1 : 3;
-const POSTS = isQuick ? 10 : 20;
+const TURNS = isQuick ? 1 : 4;
+const POSTS = isQuick ? 10 : 15;
 /** These fill the view's first page. Also, WebAssembly starts unoptimised. */
 const WARM_UP_POSTS = isQuick ? 10 : 60;
 /** People write with pauses. Without one, a view would read several posts at once, and seem cheaper. */
 const PAUSE_MS = 100;
 
-/** Loads the page of a new agent into `tab`. Returns the function that measures one turn. */
-async function prepare(browser, machine, tab, { name, bare }) {
-  const others = CONVERSATIONS - 1;
-  await browser.writeHistory(name, { posts: 2 * others, conversations: others });
-  const peers = await Peers.start(machine, name, 1);
-  await tab.load({ name, address: peers.address, bare });
-  await peers.begin(tab);
+const COUNTED_POSTS = isQuick ? 4 : 10;
+const COUNTED_CONVERSATIONS = 3;
 
-  async function receive(count, pauseMs) {
-    await peers.post(count, { pauseMs });
-    if (bare) return void (await tab.call("hasAcknowledged", peers.posts));
-    const { lines, newest } = await tab.call("hasRead", peers.posts);
-    assert.deepEqual({ lines, newest }, { lines: CONVERSATIONS, newest: textOf(peers.posts) });
+/** A new user's page, and the user who writes to her. */
+class Reader {
+  #browser;
+  #tab;
+  #peers;
+  #isBare;
+  name;
+  address;
+
+  static async open(machine, browser, build, kind) {
+    const reader = new Reader();
+    reader.name = `${build.name}-${kind}`;
+    reader.#browser = browser;
+    reader.#isBare = kind === "bare";
+    reader.#tab = await browser.newTab();
+    await reader.#tab.load({ page: "chat", build, token: await loginOf(reader.name), bare: reader.#isBare });
+    reader.address = await reader.#tab.call("address");
+    reader.#peers = await Peers.startUser(machine, `${reader.name}-peer`, reader.address);
+    return reader;
   }
 
-  await tab.call("started");
-  await receive(WARM_UP_POSTS);
-  return async (isLast) => {
-    const title = isLast && `${POSTS} posts ${bare ? "for the bare endpoint" : "with views"}`;
-    const { cpuMs } = await browser.measure(title, () => receive(POSTS, PAUSE_MS));
-    await tab.call("started");
-    assert.equal(await tab.call("unacknowledged"), 0);
+  accept(address) {
+    return this.#tab.call("accept", address);
+  }
+
+  /** Begins the conversation that is measured, and opens it. The list must then have `conversations` lines. */
+  async begin(conversations) {
+    await this.accept(this.#peers.address);
+    await this.#peers.post(1);
+    if (this.#isBare) return;
+    await until(`a list of ${conversations}`, async () => (await this.#tab.call("lines")) === conversations);
+    await this.#tab.call("select", this.#peers.address);
+  }
+
+  /** Resolves when the browser has ended all work for `count` new posts. */
+  async receive(count, pauseMs) {
+    await this.#peers.post(count, { pauseMs });
+    await until(`${this.name} to read the post`, () => this.#tab.call("hasRead", textOf(this.#peers.posts)));
+    await this.#browser.quiet();
+  }
+
+  /** Returns the CPU time of one post. */
+  async time(isLast) {
+    const title = isLast && `${POSTS} posts for ${this.name}`;
+    const { cpuMs } = await this.#browser.measure(title, () => this.receive(POSTS, PAUSE_MS));
     return cpuMs / POSTS;
-  };
+  }
+
+  /** Returns the calls for each of some posts. A post waits for the end of the one before, so no two share a call. */
+  async count() {
+    await this.receive(2);
+    await this.#tab.takeCalls();
+    const posts = [];
+    while (posts.length < COUNTED_POSTS) {
+      await this.receive(1);
+      posts.push(await this.#tab.takeCalls());
+    }
+    console.error(`the calls for a post in ${this.name}:\n${itemised(posts.flat(), COUNTED_POSTS)}`);
+    return posts;
+  }
 }
 
-export async function post(browser, machine) {
-  await using bareTab = await browser.newTab();
-  const bare = await prepare(browser, machine, bareTab, { name: "bare-reader", bare: true });
-  await using viewsTab = await browser.newTab();
-  const withViews = await prepare(browser, machine, viewsTab, { name: "reader-with-views", bare: false });
-  const turns = [];
-  while (turns.length < TURNS) {
-    const isLast = turns.length === TURNS - 1;
-    turns.push([await bare(isLast), await withViews(isLast)]);
+/** Gives each reader a conversation with each of `count` other users. */
+async function fillLists(url, readers, count) {
+  const { Endpoint, withContext } = await import("../../../target/client-package/dist/node.js");
+  for (let index = 0; index < count; index += 1) {
+    const writer = await Endpoint.open({ url, credential: await loginOf(`writer-${index}`), store: ":memory:" });
+    const content = withContext(textOf(0), { at: await writer.checkedNow(), after: null });
+    await Promise.all(readers.map((reader) => reader.accept(writer.address)));
+    await Promise.all(readers.map((reader) => writer.send(reader.address, content)));
+    await writer.close();
   }
-  const what = `a received post with its view and a list of ${CONVERSATIONS} open (baseline: the bare endpoint)`;
-  reportTurns(what, turns, "ms of CPU", 1.25);
+}
+
+/** Returns `{ bare, chat }` for each build. Each has its own browser, so that it does not pay for another's timers. `stack` closes them. */
+async function openReaders(stack, machine, { conversations, isCounted }) {
+  const sides = [];
+  for (const build of BUILDS) {
+    const browser = stack.use(await ReadersBrowser.launch(machine.url, { builds: [build], isCounted }));
+    const open = (kind) => Reader.open(machine, browser, build, kind);
+    sides.push({ bare: await open("bare"), chat: await open("chat") });
+  }
+  const readers = sides.flatMap(Object.values);
+  await fillLists(machine.url, readers, conversations - 1);
+  await Promise.all(readers.map((reader) => reader.begin(conversations)));
+  return sides;
+}
+
+const BARE = "a received post in the bare endpoint";
+const withChat = (conversations) => `a received post with a login, \`<Chat>\` and a list of ${conversations}`;
+
+export async function post(machine) {
+  await using stack = new AsyncDisposableStack();
+  const sides = await openReaders(stack, machine, { conversations: CONVERSATIONS });
+  await Promise.all(sides.flatMap(Object.values).map((reader) => reader.receive(WARM_UP_POSTS)));
+  const turns = await inTurns(TURNS, sides, async ({ bare, chat }, isLast) => ({
+    bare: await bare.time(isLast),
+    chat: await chat.time(isLast),
+  }));
+  if (isComparison) {
+    reportBuilds(withChat(CONVERSATIONS), turns, ({ chat }) => chat, "ms of CPU");
+    reportBuilds(BARE, turns, ({ bare }) => bare, "ms of CPU");
+  } else {
+    const pairs = turns.map(([{ bare, chat }]) => [bare, chat]);
+    reportTurns(`${withChat(CONVERSATIONS)} (baseline: the bare endpoint)`, pairs, "ms of CPU", 1.25);
+  }
+}
+
+export async function counts(machine) {
+  await using stack = new AsyncDisposableStack();
+  const sides = await openReaders(stack, machine, { conversations: COUNTED_CONVERSATIONS, isCounted: true });
+  for (const [page, what] of Object.entries({ chat: withChat(COUNTED_CONVERSATIONS), bare: BARE })) {
+    const builds = [];
+    for (const side of sides) builds.push(await side[page].count());
+    const turns = Array.from({ length: COUNTED_POSTS }, (_, index) => builds.map((posts) => posts[index]));
+    for (const [kind, unit] of Object.entries(KINDS))
+      reportBuilds(what, turns, (calls) => calls.filter((call) => call.kind === kind).length, unit);
+  }
 }

@@ -7,6 +7,7 @@ import { chromium } from "playwright-core";
 import { LAUNCH } from "../../support/browser.mjs";
 import { temporaryFolder } from "../../support/deployment.mjs";
 import { writeLongHistory } from "../../support/long_history.mjs";
+import { CURRENT } from "../support/builds.mjs";
 import { cpuMs } from "../support/cpu.mjs";
 import { profiled } from "./cpu_profile.mjs";
 import { serveSite } from "./site.mjs";
@@ -19,7 +20,7 @@ const QUIET_TRIES = 40;
 /** The longest wait for a page. The full check of the largest store takes minutes on a busy machine. */
 const CALL_MS = 20 * 60_000;
 
-/** One tab, which loads `page.mjs`. */
+/** One tab, which loads a page of `site.mjs`. */
 class Tab {
   #page;
   #site;
@@ -32,10 +33,12 @@ class Tab {
     page.on("pageerror", (error) => console.error(`uncaught in the page: ${error.stack}`));
   }
 
-  /** Loads the app for the agent `name`. `options` are further options of `Endpoint.open`; `page.mjs` explains the others. */
-  async load({ name, options, ...rest }) {
+  /** Loads a build's page for the agent `name`. `options` are further options of `Endpoint.open`; the page's script explains the others. */
+  async load({ page = "views", build = CURRENT, name, options, ...rest }) {
     const app = JSON.stringify({ options: { url: this.#url, name, storageName: name, ...options }, ...rest });
-    await this.#page.goto(`${this.#site}/?${new URLSearchParams({ app })}`, { timeout: CALL_MS });
+    await this.#page.goto(`${this.#site}/${build.name}/${page}.html?${new URLSearchParams({ app })}`, {
+      timeout: CALL_MS,
+    });
   }
 
   /** Calls a function of the page's `app`. */
@@ -44,6 +47,14 @@ class Tab {
       throw new Error(`the page has not answered \`${name}\``);
     });
     return Promise.race([late, this.#page.evaluate(([own, value]) => window.app[own](value), [name, argument])]);
+  }
+
+  /** Returns the calls that the page and its worker have counted since the last time. */
+  async takeCalls() {
+    const workers = this.#page.workers();
+    if (workers.length === 0) throw new Error("the page has no worker whose calls could be counted");
+    const scopes = [this.#page, ...workers];
+    return (await Promise.all(scopes.map((scope) => scope.evaluate(() => globalThis.takeCalls())))).flat();
   }
 
   async [Symbol.asyncDispose]() {
@@ -59,12 +70,12 @@ export class ReadersBrowser {
   #context;
   #session;
 
-  /** `url` is the deployment's. */
-  static async launch(url) {
+  /** `url` is the deployment's, and `siteOptions` are those of `serveSite`. */
+  static async launch(url, siteOptions) {
     const browser = new ReadersBrowser();
     const folder = browser.#folder.path;
     browser.#url = url;
-    browser.#site = await serveSite(path.join(folder, "site"));
+    browser.#site = await serveSite(path.join(folder, "site"), siteOptions);
     // A profile in memory would make IndexedDB's durable transactions free.
     browser.#context = await chromium.launchPersistentContext(path.join(folder, "profile"), LAUNCH);
     browser.#session = await browser.#context.browser().newBrowserCDPSession();
@@ -80,9 +91,13 @@ export class ReadersBrowser {
     return addresses;
   }
 
-  /** Opens an empty tab. */
-  async newTab() {
-    return new Tab(await this.#context.newPage(), this.#site.url, this.#url);
+  get siteUrl() {
+    return this.#site.url;
+  }
+
+  /** Opens an empty tab. Pass `site` and `url` to reach the site and the deployment through relays. */
+  async newTab({ site = this.siteUrl, url = this.#url } = {}) {
+    return new Tab(await this.#context.newPage(), site, url);
   }
 
   /**
@@ -90,7 +105,7 @@ export class ReadersBrowser {
    * the page's process, in which its worker runs too. With `CONCLAVE_BENCH_PROFILE`, prints a profile under the title `what`, if there is one.
    */
   async measure(what, work) {
-    await this.#quiet();
+    await this.quiet();
     return profiled(what, this.#context.browser(), async () => {
       const before = await this.#processes();
       const result = await work();
@@ -101,24 +116,34 @@ export class ReadersBrowser {
     });
   }
 
-  async #processes() {
+  async #processes(otherIds = []) {
     const { processInfo } = await this.#session.send("SystemInfo.getProcessInfo");
-    return processInfo.map(({ id, type }) => ({ id, type, ms: cpuMs(id) ?? 0 }));
+    return [...processInfo, ...otherIds.map((id) => ({ id }))].map(({ id, type }) => ({
+      id,
+      type,
+      ms: cpuMs(id) ?? 0,
+    }));
   }
 
-  async #usedSince(before) {
+  async #usedSince(before, otherIds) {
     const earlier = new Map(before.map(({ id, ms }) => [id, ms]));
-    return (await this.#processes()).map((one) => ({ ...one, ms: Math.max(0, one.ms - (earlier.get(one.id) ?? 0)) }));
+    return (await this.#processes(otherIds)).map((one) => ({
+      ...one,
+      ms: Math.max(0, one.ms - (earlier.get(one.id) ?? 0)),
+    }));
   }
 
-  /** A new tab and a closed one keep the browser busy for a while. That work would make the two sides of a ratio more alike. */
-  async #quiet() {
+  /**
+   * Waits until the browser is quiet, and the processes `otherIds` too. A new tab and a closed one keep it busy for a while.
+   * That work would make the two sides of a ratio more alike.
+   */
+  async quiet(otherIds) {
     for (let tries = 0; tries < QUIET_TRIES; tries += 1) {
-      const before = await this.#processes();
+      const before = await this.#processes(otherIds);
       await sleep(QUIET_MS);
-      if (total(await this.#usedSince(before)) <= QUIET_CPU_MS) return;
+      if (total(await this.#usedSince(before, otherIds)) <= QUIET_CPU_MS) return;
     }
-    console.error("the browser does not become quiet, so the next CPU time is too high");
+    console.error("the browser does not become quiet, so the next figure may be too high");
   }
 
   async [Symbol.asyncDispose]() {

@@ -1,55 +1,74 @@
-// Serves `page.mjs` as an app would: bundled with the client, from an origin of its own, and with files that the browser may cache.
+// Serves the benchmark's pages as an app would: bundled with the client, from an origin of its own, and with files that the browser may cache.
+// Each build has a folder of its name. They share the origin, so that one can open another's store.
 
 import fs from "node:fs";
 import path from "node:path";
-import { build } from "esbuild";
+import { build as bundle } from "esbuild";
 import { root, serve } from "../../support/project.mjs";
+import { CURRENT } from "../support/builds.mjs";
+import { countCalls } from "./call_counts.mjs";
 import { isProfiled } from "./cpu_profile.mjs";
 
-const DIST = path.join(root, "target/client-package/dist");
+const DIST = path.join(CURRENT.client, "dist");
 const MODULE = "conclave_web_client_bg.wasm";
+const PAGES = { views: "page.mjs", chat: "chat_page.jsx" };
+const HEAD = '<!doctype html><meta charset="utf-8"><link rel="icon" href="data:,">';
 
-const RELEASED = { scripts: DIST, module: path.join(DIST, MODULE) };
+/** Returns a function that finds the file of a public entry point, such as `./app`. Other files differ between builds. */
+function entryPointsOf({ client }) {
+  const { exports } = JSON.parse(fs.readFileSync(path.join(client, "package.json"), "utf8"));
+  return (name) => {
+    if (!(name in exports)) throw new Error(`the package in ${client} has no entry point ${name}`);
+    return path.join(client, exports[name].default ?? exports[name]);
+  };
+}
+
 /** A release has no function names. So a profile takes the TypeScript sources, and the module as it is before `wasm-opt`. */
-const WITH_NAMES = {
-  scripts: path.join(root, "web-client/ts"),
-  module: path.join(root, "target/client-module/plain.wasm"),
-};
+function withNames(name) {
+  if (name.endsWith(MODULE)) return path.join(root, "target/client-module/plain.wasm");
+  return path.join(root, "web-client/ts", `${name === "." ? "index" : name}.ts`);
+}
 
-/** Resolves the page's import of `client`, and the glue, which only a build has. */
-const clientIn = (scripts) => ({
+/** Resolves a page's imports of the package. The sources also import the glue, which only a build has. */
+const clientAt = (fileOf) => ({
   name: "client",
-  setup({ onResolve, onLoad }) {
-    onResolve({ filter: /^client$/ }, () => ({ path: "client", namespace: "client" }));
-    onLoad({ filter: /^client$/, namespace: "client" }, () => ({
-      contents: 'export { Endpoint } from "./index.js"; export { conversation, conversations } from "./app.js";',
-      resolveDir: scripts,
+  setup({ onResolve }) {
+    onResolve({ filter: /^@conclave\/client/ }, (found) => ({
+      path: fileOf(found.path.replace("@conclave/client", ".")),
     }));
-    onResolve({ filter: /\/conclave_web_client\.js$/ }, () => ({ path: path.join(DIST, "conclave_web_client.js") }));
+    if (fileOf === withNames)
+      onResolve({ filter: /\/conclave_web_client\.js$/ }, () => ({ path: path.join(DIST, "conclave_web_client.js") }));
   },
 });
 
-/** Builds the site into `folder`, and serves it. */
-export async function serveSite(folder) {
-  const { scripts, module } = isProfiled ? WITH_NAMES : RELEASED;
-  await build({
-    entryPoints: {
-      page: path.join(import.meta.dirname, "page.mjs"),
-      conclave_worker: path.join(scripts, "conclave_worker.js"),
-    },
+async function writePages(folder, build, isCounted) {
+  const fileOf = isProfiled && build === CURRENT ? withNames : entryPointsOf(build);
+  await bundle({
+    absWorkingDir: import.meta.dirname,
+    entryPoints: { ...PAGES, conclave_worker: fileOf("./worker") },
     bundle: true,
     format: "esm",
     target: "esnext",
+    jsx: "automatic",
+    define: { "process.env.NODE_ENV": '"production"' },
+    // Every build gets this checkout's React, wherever its package lies.
+    alias: { react: "react" },
     // The package's `sideEffects` names no source file.
     ignoreAnnotations: isProfiled,
+    banner: { js: isCounted ? `(${String(countCalls)})();` : "" },
     outdir: folder,
-    plugins: [clientIn(scripts)],
+    plugins: [clientAt(fileOf)],
   });
-  fs.copyFileSync(module, path.join(folder, MODULE));
-  const head = '<!doctype html><link rel="icon" href="data:,">';
-  fs.writeFileSync(path.join(folder, "index.html"), `${head}<script type="module" src="page.js"></script>`);
+  fs.copyFileSync(fileOf(`./${MODULE}`), path.join(folder, MODULE));
+  for (const page of Object.keys(PAGES))
+    fs.writeFileSync(path.join(folder, `${page}.html`), `${HEAD}<script type="module" src="${page}.js"></script>`);
+}
+
+/** Builds the site into `folder`, and serves it. With `isCounted`, pages and workers count their calls of the browser. */
+export async function serveSite(folder, { builds = [CURRENT], isCounted = false } = {}) {
+  for (const build of builds) await writePages(path.join(folder, build.name), build, isCounted);
   // `writeLongHistory` needs an empty page and the unbundled client.
-  fs.writeFileSync(path.join(folder, "empty.html"), head);
+  fs.writeFileSync(path.join(folder, "empty.html"), HEAD);
   fs.cpSync(DIST, path.join(folder, "client"), { recursive: true });
   return serve(folder, { "cache-control": "max-age=86400" });
 }

@@ -1,9 +1,11 @@
-// A page's start with a long history, against one with a short history.
+// A page's start with a long history, against one with a short history, or against an earlier build.
 
 import assert from "node:assert/strict";
 import { POST_TEXT } from "../../support/long_history.mjs";
+import { BUILDS, inTurns, reportBuilds } from "../support/builds.mjs";
 import { isQuick, reportTurns, reportValue } from "../support/figures.mjs";
 import { median } from "../support/load.mjs";
+import { ReadersBrowser } from "./readers_browser.mjs";
 
 export const CONVERSATIONS = Number(process.env.CONCLAVE_BENCH_CONVERSATIONS ?? (isQuick ? 10 : 50));
 const FEW_POSTS = 100;
@@ -65,7 +67,8 @@ class Reader {
   }
 }
 
-export async function start(browser) {
+export async function start(machine) {
+  await using browser = await ReadersBrowser.launch(machine.url);
   const baselines = [
     await Reader.create(browser, FEW_POSTS, 1),
     await Reader.create(browser, FEW_POSTS, CONVERSATIONS),
@@ -97,7 +100,21 @@ export async function start(browser) {
   reportValue(`until list and conversation show with \`verifyAll\`: ${reader}`, Math.round(verified.ms), "ms");
 }
 
-export async function large(browser) {
+/** The builds open the same store, so the earlier one must be able to read what the current one writes. */
+export async function compareStarts(machine) {
+  await using browser = await ReadersBrowser.launch(machine.url, { builds: BUILDS });
+  const reader = await Reader.create(browser, POSTS, CONVERSATIONS);
+  // Only the current build is in the HTTP cache so far.
+  await reader.start({ build: BUILDS[0] });
+  const turns = await inTurns(TURNS, BUILDS, (build) => reader.start({ build }));
+  const ended = `until the start has ended and a post can leave: ${reader}`;
+  reportBuilds(`until list and conversation show: ${reader}`, turns, ({ ms }) => ms, "ms");
+  reportBuilds(ended, turns, ({ endedMs }) => endedMs, "ms");
+  reportBuilds(ended, turns, ({ cpuMs }) => cpuMs, "ms of CPU");
+}
+
+export async function large(machine) {
+  await using browser = await ReadersBrowser.launch(machine.url);
   const reader = await Reader.create(browser, LARGE_POSTS, CONVERSATIONS);
   const starts = [];
   while (starts.length < LARGE_TURNS) starts.push(await reader.start({ isLast: starts.length === LARGE_TURNS - 1 }));

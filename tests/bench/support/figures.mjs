@@ -106,6 +106,21 @@ export function reportTurns(what, turns, unit, goal, guard) {
   report({ what, baseline, conclave, ratio, goal, guard, isMoreBetter: false, unit, digits: 2 });
 }
 
+/** Prints the medians of `turns`, as `reportTurns` does, each with its lowest and highest value. A baseline of 0 gives no ratio. */
+export function reportSpread(what, turns, unit) {
+  const spread = (values, text) => {
+    if (!values.every(Number.isFinite)) return "";
+    const [middle, lowest, highest] = [median(values), Math.min(...values), Math.max(...values)].map(text);
+    return lowest === highest ? middle : `${middle} (${lowest}–${highest})`;
+  };
+  const rounded = (value) => String(Number(value.toFixed(value < 100 ? 1 : 0)));
+  const sides = [0, 1].map((side) => turns.map((turn) => turn[side]));
+  const [baseline, conclave] = sides.map((values) => spread(values, rounded));
+  const ratios = turns.map(([theirs, ours]) => ours / theirs);
+  const ratio = spread(ratios, (value) => value.toFixed(2));
+  console.log(JSON.stringify({ what, unit, baseline, conclave, ratio, goal: null, guard: null }));
+}
+
 /** Prints a result that has no baseline. `goal` and `guard` are upper limits. */
 export function reportValue(what, value, unit, goal, guard) {
   report({ what, unit, conclave: value, goal, guard });

@@ -1,0 +1,84 @@
+// The app of a user who is logged in: the list and the chat of docs/react.md. A `bare` page draws nothing, and acknowledges `messages()`.
+// With `firstPost`, the page writes to a user as soon as it can.
+
+import { Endpoint } from "@conclave/client";
+import { addressWith, conversation } from "@conclave/client/app";
+import { Chat, ConclaveProvider, ConversationList, useConnection, useEndpoint } from "@conclave/client/react";
+import { useEffect, useState } from "react";
+import { createRoot } from "react-dom/client";
+
+const { options, token, bare, firstPost } = JSON.parse(new URLSearchParams(location.search).get("app"));
+const credential = () => token;
+const opened = Promise.withResolvers();
+
+async function sendFirstPost(endpoint, select) {
+  const address = await addressWith(endpoint, [firstPost.to]);
+  select(address);
+  await conversation(endpoint, address).send(firstPost.text);
+}
+
+function Inbox() {
+  const [address, setAddress] = useState();
+  const endpoint = useEndpoint();
+  const { error } = useConnection();
+  useEffect(() => {
+    if (error) opened.reject(error);
+  }, [error]);
+  useEffect(() => {
+    if (endpoint === undefined) return;
+    opened.resolve(endpoint);
+    if (firstPost) sendFirstPost(endpoint, setAddress).catch(reportError);
+  }, [endpoint]);
+  return (
+    <main style={{ display: "grid", gridTemplate: "90dvh / 1fr 3fr" }}>
+      <ConversationList selected={address} onSelect={setAddress} />
+      <Chat address={address} />
+    </main>
+  );
+}
+
+let lastAcknowledged;
+
+async function acknowledgeAll(endpoint) {
+  for await (const { message, acknowledge } of endpoint.messages()) {
+    await acknowledge();
+    lastAcknowledged = message.content[0].text;
+  }
+}
+
+if (bare) {
+  opened.resolve(Endpoint.open({ ...options, credential }));
+  opened.promise.then(acknowledgeAll).catch(reportError);
+} else {
+  createRoot(document.body.appendChild(document.createElement("div"))).render(
+    <ConclaveProvider {...options} credential={credential}>
+      <Inbox />
+    </ConclaveProvider>,
+  );
+}
+
+const all = (selector) => [...document.querySelectorAll(selector)];
+
+function showsAsRead(text) {
+  const newest = all(".conclave-post[data-status=certified]").at(-1);
+  const [line] = all(".conclave-line[aria-current]");
+  // The list shortens a text.
+  const hasText = (element) => element?.textContent.includes(text.slice(0, 20));
+  return hasText(newest) && hasText(line) && line.querySelector(".conclave-badge") === null;
+}
+
+window.app = {
+  address: async () => (await opened.promise).address,
+
+  accept: async (address) => (await opened.promise).accept(address),
+
+  /** Opens a conversation of the list. Throws if it is not there yet. */
+  select: (address) => all(`.conclave-line[data-address="${address}"]`)[0].click(),
+
+  lines: () => all(".conclave-line").length,
+
+  /** Whether the newest post has this text, and is certified and read. */
+  hasRead: (text) => (bare ? lastAcknowledged === text : showsAsRead(text)),
+
+  close: async () => (await opened.promise).close(),
+};

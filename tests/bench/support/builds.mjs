@@ -1,0 +1,41 @@
+// The builds that a benchmark runs: this checkout's, and with `--against FOLDER` an earlier one. The folder is an unpacked client package.
+// `cargo xtask bench --against COMMIT` makes it.
+
+import fs from "node:fs";
+import path from "node:path";
+import { parseArgs } from "node:util";
+import { root } from "../../support/project.mjs";
+import { reportSpread, reportValue } from "./figures.mjs";
+import { median } from "./load.mjs";
+
+const { against } = parseArgs({ options: { against: { type: "string" }, quick: { type: "boolean" } } }).values;
+
+export const isComparison = against !== undefined;
+if (isComparison && !fs.existsSync(path.join(against, "dist")))
+  throw new Error(`${against} is no built client package`);
+
+export const CURRENT = { name: "current", client: path.join(root, "target/client-package") };
+export const BUILDS = isComparison ? [{ name: "earlier", client: path.resolve(against) }, CURRENT] : [CURRENT];
+
+/**
+ * Runs `measure(side, isLast)` for each of `sides`, `count` times. Returns each turn's results, in the order of `sides`.
+ * Every second turn runs backwards, so that a machine that is slowing down favours no side.
+ */
+export async function inTurns(count, sides, measure) {
+  const turns = [];
+  while (turns.length < count) {
+    console.error(`turn ${turns.length + 1} of ${count}`);
+    const results = new Map();
+    for (const side of turns.length % 2 === 0 ? sides : sides.toReversed())
+      results.set(side, await measure(side, turns.length === count - 1));
+    turns.push(sides.map((side) => results.get(side)));
+  }
+  return turns;
+}
+
+/** Reports the figure that `pick` takes from a result. Each turn has a result for each of `BUILDS`. A comparison judges no `goal`. */
+export function reportBuilds(what, turns, pick, unit, goal) {
+  const values = turns.map((turn) => turn.map(pick));
+  if (isComparison) reportSpread(what, values, unit);
+  else reportValue(what, median(values.flat()), unit, goal);
+}
