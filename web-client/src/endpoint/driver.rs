@@ -22,12 +22,13 @@ use gloo_timers::callback::Timeout;
 
 use super::deployment_check::DeploymentCheck;
 use super::handle::Shared;
-use super::invitations::{WaitingInvitation, changes_invitations};
+use super::invitations::changes_invitations;
 use super::pending::{Pending, PendingSend, fatal, send_failure};
 use super::progress::ProgressTracker;
 use super::registry::Registry;
 use super::settled::Traffic;
 use super::timers::{Timers, has_slept};
+use super::waiting_invitations::WaitingInvitations;
 use crate::codes::Code;
 use crate::failure::{Failure, corrupt};
 use crate::observer::Observer;
@@ -100,7 +101,7 @@ pub(super) struct Driver {
     pub(super) inbox: Inbox,
     pub(super) feeds: Rc<Feeds>,
     /// The invitations that were reported as waiting.
-    pub(super) waiting_invitations: Vec<WaitingInvitation>,
+    pub(super) waiting_invitations: WaitingInvitations,
     /// The stored conversations that the host has asked for, by address.
     pub(super) located: RefCell<HashMap<String, ConversationId>>,
     pub(super) local_id: AgentId,
@@ -214,6 +215,7 @@ impl Driver {
             self.run_effect(effect)?;
         }
         if have_invitations_changed {
+            self.update_standings();
             self.report_invitations();
             self.observer.topics_changed();
         }

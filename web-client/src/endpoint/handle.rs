@@ -15,9 +15,9 @@ use serde_json::Value;
 use wasm_bindgen::prelude::*;
 use web_sys::AbortSignal;
 
+use super::contacts::standing_name;
 use super::deliveries::{Deliveries, SubscriptionId};
 use super::driver::{Driver, Inbox, Message};
-use super::invitations::standing_name;
 use super::opening::refusal;
 use super::pending::{PendingSend, Until, interrupted, send_failure};
 use super::registry::{Registry, RegistryError};

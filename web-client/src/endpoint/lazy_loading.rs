@@ -159,7 +159,7 @@ impl Driver {
             } => {
                 self.progress.forget(&conversation_id);
                 self.located.borrow_mut().remove(&address);
-                self.waiting_invitations.retain(|(id, _)| *id != conversation_id);
+                self.waiting_invitations.unload(&conversation_id);
                 self.observer.unloaded(&address);
             }
             CacheEvent::Quarantined { address, damage } => {

@@ -10,6 +10,8 @@
 
 mod addresses;
 mod arrivals;
+mod choices;
+mod contacts;
 mod deliveries;
 mod deployment_check;
 mod driver;
@@ -27,6 +29,7 @@ mod keys;
 mod lazy_loading;
 mod opening;
 mod pending;
+mod policy;
 mod progress;
 mod proofs;
 mod push;
@@ -40,6 +43,7 @@ mod timers;
 mod values;
 mod verification;
 mod views;
+mod waiting_invitations;
 
 pub use early::EarlyHandle;
 pub use handle::Handle;

@@ -17,8 +17,8 @@ use super::driver::{Driver, Inbox, Message};
 use super::gaps::LAST_READ;
 use super::handle::Handle;
 use super::identity::{Applicant, Claim};
-use super::invitations::JsPolicy;
 use super::pending::{Pending, key_used_elsewhere};
+use super::policy::JsPolicy;
 use super::progress::ProgressTracker;
 use super::proofs::Prover;
 use super::registry::Registry;
@@ -26,6 +26,7 @@ use super::seed_vault::SeedVault;
 use super::settled::Traffic;
 use super::timers::Timers;
 use super::verification::{Unverified, verify_store};
+use super::waiting_invitations::WaitingInvitations;
 use crate::codes::Code;
 use crate::failure::Failure;
 use crate::observer::{Observer, Phase};
@@ -136,7 +137,7 @@ pub(crate) async fn open(
         scope: Scope::new(),
         inbox: inbox.clone(),
         feeds,
-        waiting_invitations: Vec::new(),
+        waiting_invitations: WaitingInvitations::default(),
         located: RefCell::default(),
         local_id: identity.card.agent_id(),
         local_name: identity.card.agent_name().clone(),
@@ -152,6 +153,7 @@ pub(crate) async fn open(
         driver.report_post(post);
     }
     driver.commit().await?;
+    driver.update_standings();
     driver.report_invitations();
     driver.store.mark_started().await?;
     // Not earlier: a store that is refused stays unchanged.

@@ -8,9 +8,9 @@ use conclave_crypto::base64url;
 use serde_json::{Value, json};
 use wasm_bindgen::prelude::*;
 
+use super::contacts::contact_json;
 use super::driver::Driver;
 use super::handle::Handle;
-use super::invitations::contact_json;
 use super::opening::refusal;
 use crate::failure::Failure;
 use crate::platform::to_js;

@@ -67,7 +67,7 @@ function operation<Args extends unknown[], Result>(
 const flag = (value: unknown): boolean => value === true;
 const strings = (value: unknown): string[] => (Array.isArray(value) ? value.map(String) : []);
 /** A choice about a contact; `Choice` in the engine explains each. The module refuses any other text. */
-const choice = String as (value: unknown) => "accept" | "admit" | "know" | "block" | "unblock";
+const choice = String as (value: unknown) => Parameters<Handle["choose"]>[0];
 
 /**
  * Every call that a tab can make. A new method of `Endpoint` needs a line here, and usually a method of `Handle` in Rust. After any

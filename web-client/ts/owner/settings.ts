@@ -34,7 +34,7 @@ export interface CoreOptions extends EndpointSettings {
   readonly vault: SeedVault;
 }
 
-/** The part of the options that the engine needs; `src/endpoint/invitations.rs` reads it. */
+/** The part of the options that the engine needs; `src/endpoint/policy.rs` reads it. */
 export interface Policy {
   readonly admitsAll: boolean;
   /** Whether `accept` is a function. */

@@ -1,0 +1,57 @@
+//! Reads whom an app admits, and with which storage quotas, into the engine's `Policy`.
+
+use conclave_conversation::engine::{Accept, Policy};
+use wasm_bindgen::prelude::*;
+
+#[wasm_bindgen]
+extern "C" {
+    /// `Policy` in `ts/owner/settings.ts`.
+    pub(super) type JsPolicy;
+
+    #[wasm_bindgen(method, getter, js_name = admitsAll)]
+    fn admits_all(this: &JsPolicy) -> bool;
+
+    #[wasm_bindgen(method, getter, js_name = hasRule)]
+    fn has_rule(this: &JsPolicy) -> bool;
+
+    #[wasm_bindgen(method, getter, js_name = knownBytes)]
+    fn known_bytes(this: &JsPolicy) -> Option<f64>;
+
+    #[wasm_bindgen(method, getter, js_name = strangerBytes)]
+    fn stranger_bytes(this: &JsPolicy) -> Option<f64>;
+
+    #[wasm_bindgen(method, getter, js_name = allStrangersBytes)]
+    fn all_strangers_bytes(this: &JsPolicy) -> Option<f64>;
+
+    #[wasm_bindgen(method, getter)]
+    fn sleeps(this: &JsPolicy) -> bool;
+}
+
+impl JsPolicy {
+    pub(super) fn parse(&self) -> Policy {
+        let default = Policy::default();
+        let strangers_bytes = self
+            .all_strangers_bytes()
+            .map_or(default.strangers_bytes, |bytes| bytes as u64);
+        Policy {
+            accept: if self.admits_all() {
+                Accept::WhileRoom
+            } else if self.has_rule() {
+                Accept::OnlyChosen
+            } else {
+                Accept::Nobody
+            },
+            contact_bytes: self
+                .known_bytes()
+                .map_or(default.contact_bytes, |bytes| bytes as u64),
+            beginner_bytes: self
+                .stranger_bytes()
+                .map_or(default.beginner_bytes, |bytes| bytes as u64),
+            strangers_bytes,
+            strangers_bytes_per_day: strangers_bytes
+                / (default.strangers_bytes / default.strangers_bytes_per_day),
+            sleeps: self.sleeps(),
+            ..default
+        }
+    }
+}
