@@ -5,8 +5,6 @@
 //! topics' heads. The update is acknowledged when all heads have arrived (API-252). `catch_up` handles delivery.
 //! SubscribeStatic is the special case of a single update, acknowledged by Started.
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
 use conclave_envelope::{
     Limits, Topic,
@@ -29,6 +27,7 @@ use super::{
     outbox::Outbox,
     output::{Kind, Output},
     pending_publishes::PendingPublishes,
+    registrar::Registrar,
     registrations::Registrations,
     updates::{Answer, Updates, Waiting},
 };
@@ -54,8 +53,7 @@ pub(super) struct Session {
     pub(super) memory: Memory,
     pub(super) outbox: Outbox,
     pub(super) pending_publishes: PendingPublishes,
-    /// Shards to connect to, in the order of their link indexes.
-    pub(super) connects: Vec<u32>,
+    pub(super) registrar: Registrar,
     pub(super) read: Option<PendingRead>,
     pub(super) last_read: u64,
     pub(super) is_started: bool,
@@ -87,7 +85,7 @@ impl Session {
             memory: Memory::default(),
             outbox: Outbox::default(),
             pending_publishes: PendingPublishes::default(),
-            connects: Vec::new(),
+            registrar: Registrar::default(),
             read: None,
             last_read: 0,
             is_started: false,
@@ -104,7 +102,7 @@ impl Session {
         now_ns: u64,
     ) -> Result<Self, Status> {
         let mut session = Self::new(Kind::Static, configuration, routing, now_ns);
-        session.register(Answer::Started, plan.positions, BTreeMap::new())?;
+        session.register(Answer::Started, plan.positions, &[])?;
         Ok(session)
     }
 
@@ -143,7 +141,7 @@ impl Session {
 
     /// Takes the shards to connect to. Their links are indexed from 0 in the order returned, across all calls.
     pub(super) fn take_connects(&mut self) -> Vec<u32> {
-        std::mem::take(&mut self.connects)
+        self.registrar.take_unconnected()
     }
 
     pub(super) fn has_frame(&self) -> bool {
@@ -271,15 +269,11 @@ impl Session {
     /// UNAVAILABLE if a request to a shard has been pending since the previous check. RESOURCE_EXHAUSTED if the client
     /// has left frames unread for the Pong timeout.
     pub(super) fn check_waiting(&mut self) -> Result<(), Status> {
-        let links = self.registrations.links_mut().iter_mut();
-        let registers = links.filter_map(|link| link.register.as_mut());
-        let waits = registers.map(|register| &mut register.has_waited);
-        let waits = waits.chain(self.read.as_mut().map(|read| &mut read.has_waited));
-        // Do not stop early: every pending request must be marked for the next check.
-        let overdue = waits
-            .filter_map(|has_waited| std::mem::replace(has_waited, true).then_some(()))
-            .count();
-        if overdue > 0 {
+        let is_read_stalled = self
+            .read
+            .as_mut()
+            .is_some_and(|read| std::mem::replace(&mut read.has_waited, true));
+        if is_read_stalled || self.registrar.check_stalled() {
             return Err(Status::unavailable("a shard does not answer"));
         }
         self.check_unread()
@@ -310,7 +304,7 @@ impl Session {
         self.updates = Updates::default();
         self.read = None;
         self.outbox = Outbox::default();
-        self.connects.clear();
+        self.registrar = Registrar::default();
         self.memory.end_read();
         self.count_memory();
     }
@@ -350,16 +344,7 @@ impl Session {
             )));
         }
         self.charges.update(&adds, count)?;
-        let mut removes: BTreeMap<usize, Vec<Bytes>> = BTreeMap::new();
-        for topic in &plan.removes {
-            if let Some(removed) = self.registrations.remove(topic.as_bytes()) {
-                removes
-                    .entry(removed.link_index())
-                    .or_default()
-                    .push(removed.topic());
-            }
-        }
-        self.register(Answer::Applied(plan.id), adds, removes)
+        self.register(Answer::Applied(plan.id), adds, &plan.removes)
     }
 }
 

@@ -2,7 +2,7 @@
 //!
 //! - `machine`: the state machine, without I/O. Start here;
 //! - `driver`: the I/O and timers;
-//! - `registering`: registers topics with the shards;
+//! - `registering`, `registrar`: register topics with the shards;
 //! - `catch_up`: delivers history and new envelopes;
 //! - `charges`: applies the caller's rate limits;
 //! - `memory`, `slots`: count the session's memory, and store its topics compactly;
@@ -23,6 +23,7 @@ mod outbox;
 pub mod output;
 mod pending_publishes;
 mod registering;
+mod registrar;
 mod registrations;
 mod slots;
 #[cfg(test)]

@@ -1,72 +1,70 @@
 //! Registers a session's topics with their shards, and acknowledges an update when all heads are known (API-252).
 //!
-//! A long list goes to a shard in parts, each after the answer to the one before. The shard serves other calls in
-//! between. A shard that has restarted asks for the whole set once, and not once for each part.
+//! [`super::registrar`] decides the requests, and this sends them.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 
-use bytes::Bytes;
-use conclave_envelope::request::TopicPosition;
+use conclave_envelope::{Topic, request::TopicPosition};
 use conclave_grpc_web::Status;
 use conclave_proto::{
-    conclave::internal::v1::{
-        from_shard::Registered,
-        to_shard::{Message as Outgoing, Register},
-    },
+    conclave::internal::v1::{from_shard::Registered, to_shard::Message as Outgoing},
     xmtp::backend::v1 as wire,
 };
 
 use super::{
     frames,
     machine::Session,
-    registrations::{PendingRegister, RegistrationId},
+    registrar::Change,
     updates::{Answer, Applying},
 };
 
-/// The most topics that one message adds.
-const REGISTER_TOPICS: usize = 2_048;
-
 impl Session {
-    /// Registers new topics, and sends the additions and removals to their shards.
+    /// Removes and adds topics, and tells their shards.
     pub(super) fn register(
         &mut self,
         answer: Answer,
         adds: Vec<TopicPosition>,
-        mut removes: BTreeMap<usize, Vec<Bytes>>,
+        removes: &[Topic],
     ) -> Result<(), Status> {
-        let mut added = Vec::with_capacity(adds.len());
-        let mut added_by_link: BTreeMap<usize, Vec<RegistrationId>> = BTreeMap::new();
-        self.registrations.reserve(adds.len());
-        for position in adds {
-            let (id, link_index, is_new) =
-                self.registrations
-                    .add(position.topic, position.cursor, &self.routing);
-            if is_new {
-                self.connects.push(self.registrations.links()[link_index].shard);
-            }
-            added.push(id);
-            added_by_link.entry(link_index).or_default().push(id);
+        let mut changes: BTreeMap<usize, Change> = BTreeMap::new();
+        for removed in removes
+            .iter()
+            .filter_map(|topic| self.registrations.remove(topic.as_bytes()))
+        {
+            changes
+                .entry(removed.link_index())
+                .or_default()
+                .removes
+                .push(removed.topic());
         }
-        let waits_for: BTreeSet<usize> = added_by_link.keys().copied().collect();
-        self.updates.applying = Some(Applying {
+        let mut applying = Applying {
             answer,
-            added,
-            waits_for: waits_for.clone(),
-        });
-        for link_index in waits_for {
-            let left = removes.remove(&link_index).unwrap_or_default();
-            self.send_change(
-                link_index,
-                added_by_link.remove(&link_index).unwrap_or_default(),
-                left,
-            );
+            added: Vec::with_capacity(adds.len()),
+            waits_for: BTreeSet::new(),
+        };
+        self.registrations.reserve(adds.len());
+        for TopicPosition { topic, cursor } in adds {
+            let link_index = self
+                .registrar
+                .ensure_link_to(self.routing.shard_of(topic.as_bytes()));
+            let id = self.registrations.add(topic, link_index, cursor);
+            changes.entry(link_index).or_default().adds.push_back(id);
+            applying.added.push(id);
+            applying.waits_for.insert(link_index);
         }
-        for (link_index, left) in removes {
-            self.send_change(link_index, Vec::new(), left);
+        self.updates.applying = Some(applying);
+        for (link_index, change) in changes {
+            if let Some(request) = self
+                .registrar
+                .request_change(link_index, change, &self.registrations)
+            {
+                self.outbox.push(link_index, Outgoing::Register(request));
+            }
         }
         self.finish_applying()
     }
 
+    /// Takes the heads that a shard reports. An error ends the stream.
     pub(super) fn take_registered(
         &mut self,
         link_index: usize,
@@ -82,24 +80,17 @@ impl Session {
                 "the Router instance has changed since this stream opened",
             ));
         }
-        let register = self
-            .registrations
-            .link_mut(link_index)
-            .and_then(|link| link.register.take_if(|register| register.id == registered.id));
-        // Ignore the answer to a request that was superseded or only removed topics.
-        let Some(register) = register else {
+        let Some(heads) = self
+            .registrar
+            .take_answer(link_index, registered, &self.registrations)?
+        else {
             return Ok(());
         };
-        if registered.heads.len() != register.asked.len() {
-            return Err(Status::internal(
-                "a shard answered another number of heads than of topics",
-            ));
-        }
-        for (id, head) in register.asked.into_iter().zip(registered.heads) {
+        for (id, head) in heads.by_registration {
             self.registrations.take_head(id, head);
         }
-        if !register.unsent.is_empty() {
-            self.send_register(link_index, register.unsent, Vec::new(), false);
+        if let Some(request) = heads.next_part {
+            self.outbox.push(link_index, Outgoing::Register(request));
             return Ok(());
         }
         if let Some(applying) = &mut self.updates.applying {
@@ -140,66 +131,8 @@ impl Session {
     /// Resends all topics to a shard that has forgotten them. Retries its pending read, which may be lost too.
     pub(super) fn reintroduce(&mut self, link_index: usize) {
         self.give_read_up(link_index);
-        self.send_whole(link_index);
-    }
-
-    /// Sends a shard the added and removed topics, or the whole set if necessary.
-    fn send_change(&mut self, link_index: usize, adds: Vec<RegistrationId>, removes: Vec<Bytes>) {
-        let Some(known) = self.registrations.link_mut(link_index) else {
-            return;
-        };
-        // This request would replace a pending one whose heads are still needed, so resend the whole set.
-        let is_overtaking = known.register.is_some() && !adds.is_empty();
-        if known.last_register == 0 || is_overtaking {
-            return self.send_whole(link_index);
+        if let Some(request) = self.registrar.request_whole_set(link_index, &self.registrations) {
+            self.outbox.push(link_index, Outgoing::Register(request));
         }
-        self.send_register(link_index, adds.into(), removes, false);
-    }
-
-    fn send_whole(&mut self, link_index: usize) {
-        self.send_register(
-            link_index,
-            self.registrations.members(link_index),
-            Vec::new(),
-            true,
-        );
-    }
-
-    /// Sends the first part of `unsent`, and keeps the rest until the shard answers.
-    fn send_register(
-        &mut self,
-        link_index: usize,
-        mut unsent: VecDeque<RegistrationId>,
-        removes: Vec<Bytes>,
-        is_whole: bool,
-    ) {
-        let needs_answer = is_whole || !unsent.is_empty();
-        // A topic may have been removed while its part waited.
-        let (asked, topics) = std::iter::from_fn(|| unsent.pop_front())
-            .filter_map(|id| Some((id, self.registrations.get(id)?.topic())))
-            .take(REGISTER_TOPICS)
-            .unzip();
-        let Some(known) = self.registrations.link_mut(link_index) else {
-            return;
-        };
-        known.last_register += 1;
-        let id = known.last_register;
-        if needs_answer {
-            known.register = Some(PendingRegister {
-                id,
-                asked,
-                unsent,
-                has_waited: false,
-            });
-        }
-        self.outbox.push(
-            link_index,
-            Outgoing::Register(Register {
-                id,
-                topics,
-                removes,
-                is_whole,
-            }),
-        );
     }
 }

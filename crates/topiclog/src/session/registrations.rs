@@ -3,32 +3,12 @@
 //! Registration ids are never reused. If a topic is removed and added again, a late answer for the old registration
 //! cannot be applied to the new one.
 
-use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 
 use conclave_envelope::Topic;
 
 pub(super) use super::slots::RegistrationId;
 use super::slots::{Registration, Slots};
-use crate::routing::Routing;
-
-/// An unanswered Register request and its topics. A later request replaces it.
-#[derive(Debug)]
-pub(super) struct PendingRegister {
-    pub(super) id: u64,
-    pub(super) asked: Vec<RegistrationId>,
-    /// Topics that did not fit this message. They are sent when it is answered.
-    pub(super) unsent: VecDeque<RegistrationId>,
-    pub(super) has_waited: bool,
-}
-
-/// The state of a *link*: the session's connection to one shard. Links are indexed in the order of their first use.
-#[derive(Debug)]
-pub(super) struct LinkState {
-    pub(super) shard: u32,
-    pub(super) register: Option<PendingRegister>,
-    /// The number of the last Register sent; 0 before the first.
-    pub(super) last_register: u64,
-}
 
 /// Everything a session has registered.
 #[derive(Debug, Default)]
@@ -36,8 +16,6 @@ pub(super) struct Registrations {
     by_id: Slots,
     /// The catch-up targets of the update that is being applied: the heads that the shards reported.
     targets: BTreeMap<RegistrationId, u64>,
-    links: Vec<LinkState>,
-    link_by_shard: HashMap<u32, usize>,
     /// Registrations waiting for their first history read, served before `turns`. Entries may since have been removed
     /// or caught up.
     first_turns: VecDeque<RegistrationId>,
@@ -71,19 +49,6 @@ impl Registrations {
         self.targets.get(&id).copied().unwrap_or(0)
     }
 
-    pub(super) fn links(&self) -> &[LinkState] {
-        &self.links
-    }
-
-    pub(super) fn links_mut(&mut self) -> &mut [LinkState] {
-        &mut self.links
-    }
-
-    /// The link at an index, if there is one.
-    pub(super) fn link_mut(&mut self, link_index: usize) -> Option<&mut LinkState> {
-        self.links.get_mut(link_index)
-    }
-
     pub(super) fn get(&self, id: RegistrationId) -> Option<&Registration> {
         self.by_id.get(id)
     }
@@ -92,29 +57,9 @@ impl Registrations {
         self.by_id.find(topic)
     }
 
-    /// Registers a new topic. Returns its id, the index of its shard's link, and whether that link is new.
-    pub(super) fn add(
-        &mut self,
-        topic: Topic,
-        cursor: u64,
-        routing: &Routing,
-    ) -> (RegistrationId, usize, bool) {
-        let shard = routing.shard_of(topic.as_bytes());
-        let known = self.link_by_shard.get(&shard).copied();
-        let link_index = known.unwrap_or_else(|| self.add_link(shard));
-        let id = self.by_id.insert(topic, link_index, cursor);
-        (id, link_index, known.is_none())
-    }
-
-    fn add_link(&mut self, shard: u32) -> usize {
-        self.links.push(LinkState {
-            shard,
-            register: None,
-            last_register: 0,
-        });
-        let link_index = self.links.len() - 1;
-        self.link_by_shard.insert(shard, link_index);
-        link_index
+    /// Registers a new topic, whose shard is at `link_index`.
+    pub(super) fn add(&mut self, topic: Topic, link_index: usize, cursor: u64) -> RegistrationId {
+        self.by_id.insert(topic, link_index, cursor)
     }
 
     /// Ends the registration of a topic, if there is one.
@@ -229,10 +174,10 @@ mod tests {
 
     #[test]
     fn a_topic_takes_less_than_80_bytes_at_every_size() {
-        let (mut registrations, routing) = (Registrations::default(), Routing::initial(4));
+        let mut registrations = Registrations::default();
         for number in 1..20_000 {
             registrations.reserve(1);
-            registrations.add(topic(number), 0, &routing);
+            registrations.add(topic(number), 0, 0);
             assert!(
                 registrations.memory_bytes() < 80 * registrations.count() + 64,
                 "{number} topics"
@@ -242,10 +187,10 @@ mod tests {
 
     #[test]
     fn topics_that_come_and_go_leave_no_turns_behind() {
-        let (mut registrations, routing) = (Registrations::default(), Routing::initial(1));
-        let (lasting, _, _) = registrations.add(topic(1), 0, &routing);
+        let mut registrations = Registrations::default();
+        let lasting = registrations.add(topic(1), 0, 0);
         for _ in 0..1_000 {
-            let (id, _, _) = registrations.add(topic(2), 0, &routing);
+            let id = registrations.add(topic(2), 0, 0);
             registrations.take_head(id, 5);
             registrations.go_live(vec![id]);
             registrations.remove(topic(2).as_bytes());

@@ -42,8 +42,7 @@ impl<P: Platform> ShardLinks<P> {
             return Err(request);
         };
         let shared = &mut *shared.borrow_mut();
-        let links = shared.session.registrations.links();
-        let link_index = links.iter().position(|link| link.shard == shard);
+        let link_index = shared.session.registrar.link_to(shard);
         let Some(Link::Open(upstream)) = link_index.and_then(|link_index| shared.links.get(link_index))
         else {
             return Err(request);

@@ -189,7 +189,7 @@ impl Stream {
 
     /// Answers the latest Register request to the first shard.
     fn heads(&mut self, heads: &[u64]) -> Result<(), Status> {
-        let id = self.session.registrations.links()[0].last_register;
+        let id = self.session.registrar.last_id(0);
         self.answer_register(id, heads)
     }
 
