@@ -71,9 +71,9 @@ test("an erased user's device stays retired for itself and for its peers, also a
   assert.equal(await checkOf(acquainted, erased).finally(erased.close), "ok");
   const operated = new Operated(deployment.url, OPERATOR.CONCLAVE_OPERATOR_TOKEN);
   const user = { user: "erin" };
-  await assert.rejects(operated.call("erase-user", user), /not retired/);
+  await assert.rejects(operated.call("erase-user", { ...user, listed: 1 }), /not retired/);
   assert.deepEqual(await operated.call("retire-user", user), { devices: [erased.address.slice(6)], next: null });
-  assert.deepEqual(await operated.call("erase-user", user), { devices: 1, wasSuspended: false });
+  assert.deepEqual(await operated.call("erase-user", { ...user, listed: 1 }), { devices: 1, wasSuspended: false });
   await operate(deployment.url, "backup", `${folder.path}/erased`);
   await operate(deployment.url, "restore", `${folder.path}/erased`);
 

@@ -96,10 +96,14 @@ describe("the operator of an agent", { timeout: 16 * SOON_MS }, () => {
     await talk(t, "kim@example.org", "agent:desk", "she has returned");
   });
 
-  test("a device whose name is suspended has no card, and its conversation is still erased", async (t) => {
-    await operate(objects.url, "suspend-name", await talk(t, "mia", "agent:desk", "her abuse"));
-    await operate(objects.url, "erase-user", "mia");
+  test("a suspended device's conversation is erased at once, but its user only after the name is resumed", async (t) => {
+    const name = await talk(t, "mia", "agent:desk", "her abuse");
+    await operate(objects.url, "suspend-name", name);
+    const { stderr } = await runOperator(objects.url, ["erase-user", "mia", "--yes"]);
+    assert.match(stderr, new RegExp(`resume-name ${name}\nThe user is not erased yet`));
     assert.deepEqual(await areStored(["her abuse"]), [false]);
+    await operate(objects.url, "resume-name", name);
+    assert.equal((await operate(objects.url, "erase-user", "mia")).devices, 1);
   });
 
   test("a successor answers, and its predecessor's store goes with an erased user, but not with a mistyped id", async (t) => {

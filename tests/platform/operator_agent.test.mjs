@@ -149,6 +149,7 @@ describe("erase-user", () => {
 
     #command(name, { after = "0" }) {
       if (name === "devices") return { devices: this.devices };
+      if (name === "suspended") return { names: ["another"] };
       if (name === "erase-user") return { devices: this.devices.splice(0).length };
       const next = Number(after) + 1;
       return { devices: this.devices.slice(next - 1, next), next: next < this.devices.length ? `${next}` : null };

@@ -36,7 +36,9 @@ export async function eraseUser(/** @type {Context} */ { deployment, agent, argu
   try {
     const addresses = await retireDevices(deployment, id);
     const conversations = hasAgent ? await eraseInAgent(agent, user, addresses) : 0;
-    const json = { ...(await deployment.call("erase-user", { user: id })), conversations, hasAgent };
+    if (hasAgent) await requireUnsuspended(deployment, addresses);
+    const erased = await deployment.call("erase-user", { user: id, listed: addresses.length });
+    const json = { ...erased, conversations, hasAgent };
     return { json, text: resultText(user, json) };
   } catch (error) {
     throw new Failure(`${messageOf(error)}\nThe user is not erased yet. Fix the cause and run this command again.`);
@@ -74,6 +76,20 @@ async function eraseInAgent(agent, user, devices) {
     progress(`Erased ${erased} conversations`);
   }
   return erased;
+}
+
+/**
+ * A device's first post may still wait at the backend. The agent needs the device's card to bar it, and gets none for a suspended name.
+ * @param {Deployment} deployment @param {string[]} addresses
+ */
+async function requireUnsuspended(deployment, addresses) {
+  const devices = new Set(addresses);
+  const names = (await deployment.call("suspended")).names.filter((name) => devices.has(`agent:${name}`));
+  if (names.length === 0) return;
+  const commands = names.map((name) => `\n  conclave operate resume-name ${name}`).join("");
+  throw new Failure(
+    `The agent cannot bar a device whose name is suspended. Resume it; the device stays retired:${commands}`,
+  );
 }
 
 /** @param {string} user @param {{ devices: number, conversations: number, hasAgent: boolean, wasSuspended: boolean }} erased */

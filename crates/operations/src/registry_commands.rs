@@ -42,8 +42,8 @@ pub fn handle(
             let page = registry.retire_user(&user, after.as_ref(), now_ns)?;
             json!({ "devices": page.names, "next": page.next })
         }
-        Command::EraseUser(user) => {
-            let erased = registry.erase_user(&user)?;
+        Command::EraseUser { user, listed } => {
+            let erased = registry.erase_user(&user, listed)?;
             json!({ "devices": erased.devices, "wasSuspended": erased.was_suspended })
         }
         Command::Step(Step::Keys) => json!({

@@ -64,15 +64,23 @@ impl<S: Sql> Registry<S> {
 
     /// Removes the id of `user` from every row. The same id can register new devices afterwards.
     ///
+    /// `listed` is the number of devices that the caller got from [`Self::retire_user`].
+    ///
     /// # Errors
-    /// `FAILED_PRECONDITION` if the user has a device that is not retired, and `INTERNAL` if storage fails.
-    pub fn erase_user(&self, user: &UserId) -> Result<Erased, Status> {
+    /// `FAILED_PRECONDITION` if the user has a device that is not retired or not listed, and `INTERNAL` if storage fails.
+    pub fn erase_user(&self, user: &UserId, listed: u32) -> Result<Erased, Status> {
         let (id, caller) = ([blob(user)], CallerId::user(user));
         self.write(|| {
             // Retiring it here would hide it from the caller, who must erase its conversations too.
             if self.exists("SELECT 1 FROM device WHERE user_id = ? AND retired_ms IS NULL LIMIT 1", &id)? {
                 return Err(Failure(Status::failed_precondition(
                     "the user has a device that is not retired; end the user's login, and erase the user again",
+                )));
+            }
+            // The user can add a device and retire it herself, between the caller's two calls.
+            if self.exists("SELECT 1 FROM device WHERE user_id = ? LIMIT 1 OFFSET ?", &[blob(user), listed.into()])? {
+                return Err(Failure(Status::failed_precondition(
+                    "the user has added a device meanwhile; end the user's login, and erase the user again",
                 )));
             }
             let devices = self.sql.query("UPDATE device SET user_id = x'', opened_ms = 0 WHERE user_id = ? RETURNING 1", &id)?;

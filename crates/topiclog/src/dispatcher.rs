@@ -83,7 +83,7 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
 
     /// Runs a command of the operator.
     pub(crate) fn operate(self: &Rc<Self>, command: &Command) -> Result<Body, Status> {
-        let Command::EraseUser(user) = command else {
+        let Command::EraseUser { user, .. } = command else {
             return Err(command.not_served());
         };
         let erased = self.rules.erase_account(

@@ -38,7 +38,7 @@ fn an_erasure_leaves_the_id_in_no_row_spares_other_users_and_can_be_repeated() {
     new_device(&registry, "erin", 2);
     registry.suspend_caller(&CallerId::user(&dana())).unwrap();
     assert_eq!(
-        registry.erase_user(&dana()).unwrap_err().code,
+        registry.erase_user(&dana(), 1).unwrap_err().code,
         Code::FailedPrecondition
     );
     assert_eq!(
@@ -48,7 +48,7 @@ fn an_erasure_leaves_the_id_in_no_row_spares_other_users_and_can_be_repeated() {
     for (devices, was_suspended) in [(1, true), (0, false)] {
         registry.retire_user(&dana(), None, NOW_NS).unwrap();
         assert_eq!(
-            registry.erase_user(&dana()),
+            registry.erase_user(&dana(), 1),
             Ok(Erased {
                 devices,
                 was_suspended
@@ -67,7 +67,7 @@ fn the_device_of_an_erased_user_stays_retired_also_when_the_same_id_returns() {
     let registry = registry();
     let old = new_device(&registry, DANA, 1);
     registry.retire_user(&dana(), None, NOW_NS).unwrap();
-    registry.erase_user(&dana()).unwrap();
+    registry.erase_user(&dana(), 1).unwrap();
     assert_eq!(new_device(&registry, DANA, 1), old, "a repeated registration");
     assert_eq!(
         look_up(&registry, By::UserId(DANA.to_owned()), 0),
@@ -87,6 +87,19 @@ fn the_device_of_an_erased_user_stays_retired_also_when_the_same_id_returns() {
 }
 
 #[test]
+fn a_device_that_came_and_went_after_the_list_stops_an_erasure() {
+    let registry = registry();
+    new_device(&registry, DANA, 1);
+    registry.retire_user(&dana(), None, NOW_NS).unwrap();
+    retire(&registry, Some(DANA), &new_device(&registry, DANA, 2), 0).unwrap();
+    assert_eq!(
+        registry.erase_user(&dana(), 1).unwrap_err().code,
+        Code::FailedPrecondition
+    );
+    assert_eq!(registry.erase_user(&dana(), 2).unwrap().devices, 2);
+}
+
+#[test]
 fn retiring_a_user_lists_every_device_in_pages() {
     let registry = registry();
     let max = u8::try_from(LISTED_DEVICES_MAX).unwrap();
@@ -98,5 +111,11 @@ fn retiring_a_user_lists_every_device_in_pages() {
     let mut names = Vec::from_iter(devices.iter().map(|card| card.agent_name().to_string()));
     names.sort();
     assert_eq!(([first.names, second.names].concat(), second.next), (names, None));
-    assert_eq!(registry.erase_user(&dana()).unwrap().devices, u64::from(max) + 1);
+    assert_eq!(
+        registry
+            .erase_user(&dana(), LISTED_DEVICES_MAX + 1)
+            .unwrap()
+            .devices,
+        u64::from(max) + 1
+    );
 }

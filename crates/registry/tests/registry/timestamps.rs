@@ -34,7 +34,7 @@ fn a_timestamp_signs_the_state_of_each_named_agent_once_and_in_order() {
         [(4, "shop"), (5, "stolen"), (6, "barred")].map(|(key, name)| registered(&registry, key, name));
     retire(&registry, Some(DANA), &laptop, 0).unwrap();
     retire(&registry, Some("erik"), &erased, 0).unwrap();
-    registry.erase_user(&"erik".parse().unwrap()).unwrap();
+    registry.erase_user(&"erik".parse().unwrap(), 1).unwrap();
     registry.suspend(stolen.agent_name()).unwrap();
     registry
         .suspend_caller(&CallerId::agent(barred.agent_id()))

@@ -45,7 +45,7 @@ impl<P: Platform> Backend<P> {
             | Command::RetireDevice(_)
             | Command::RetireUser { .. }
             | Command::RotateKey { .. } => self.change_access(command).await,
-            Command::EraseUser(_) => self.routed_by_layout().await?.erase_user(command).await,
+            Command::EraseUser { .. } => self.routed_by_layout().await?.erase_user(command).await,
             Command::LargestTopics { object, .. }
             | Command::LargestCallers { object }
             | Command::BackupPage { object, .. }

@@ -73,7 +73,12 @@ pub enum Command {
         after: Option<AgentName>,
     },
     /// Removes a user's id from every object. All devices of the user must be retired.
-    EraseUser(UserId),
+    EraseUser {
+        /// Whose id.
+        user: UserId,
+        /// How many devices [`Command::RetireUser`] has listed. The Registry refuses if there are more by now.
+        listed: u32,
+    },
     /// Issues a token that registers one name.
     NameToken {
         /// The name.

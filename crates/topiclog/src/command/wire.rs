@@ -52,7 +52,10 @@ impl Command {
                     .then(|| body.parse("after"))
                     .transpose()?,
             },
-            "erase-user" => Self::EraseUser(body.parse("user")?),
+            "erase-user" => Self::EraseUser {
+                user: body.parse("user")?,
+                listed: body.number("listed", 0..=u32::MAX)?,
+            },
             "name-token" => Self::NameToken {
                 seconds: body.number("seconds", 1..=u32::MAX)?,
                 name: body.parse("name")?,
@@ -156,7 +159,9 @@ impl Command {
                 "retire-user",
                 json!({ "user": user.as_str(), "after": after.as_ref().map(ToString::to_string) }),
             ),
-            Self::EraseUser(user) => ("erase-user", json!({ "user": user.as_str() })),
+            Self::EraseUser { user, listed } => {
+                ("erase-user", json!({ "user": user.as_str(), "listed": listed }))
+            }
             Self::NameToken { name, seconds } => {
                 ("name-token", json!({ "name": name.as_str(), "seconds": seconds }))
             }
@@ -332,7 +337,7 @@ mod tests {
             "name": "alice", "caller": "api_key:app", "seconds": 60, "offset": 8, "now": true,
             "backup": "b", "restore": "r", "sha256": "s", "identifier": "i", "shards": 4, "schemaVersion": 2,
             "registry": { "firstKey": "f", "configuredKey": "c" }, "keepRegistry": true,
-            "others": ["registry"],
+            "others": ["registry"], "listed": 6,
             "hasFiles": true, "id": "p", "user": "auth0|5f7c", "after": "bob", "digest": hex::encode([9; 32]),
         });
         let data = Bytes::from_static(b"a\npage");

@@ -105,7 +105,7 @@ impl<P: ObjectPlatform> Files<P> {
                 let removed = self.index().remove(&digest.0).inspect(|_| self.arm());
                 removed.map(|is_deleted| json!({ "deleted": u8::from(is_deleted) }))
             }
-            Command::EraseUser(user) => {
+            Command::EraseUser { user, .. } => {
                 let (sql, payer) = (self.platform.sql(), CallerId::user(user));
                 let erased =
                     tickets::erase(sql, payer.as_str()).and_then(|()| budget::erase(sql, payer.as_str()));

@@ -49,7 +49,9 @@ fn run(sql: &impl Sql, command: &Command) -> Result<Body, Status> {
         Command::LargestTopics { limit, cursor, .. } => largest_topics(sql, *cursor, *limit as usize),
         Command::LargestCallers { .. } => largest_callers(sql),
         Command::DeleteTopic { topic, cursor } => delete_topic(sql, topic, *cursor),
-        Command::EraseUser(user) => super::usage::erase(sql, &CallerId::user(user)).map(|()| Body::default()),
+        Command::EraseUser { user, .. } => {
+            super::usage::erase(sql, &CallerId::user(user)).map(|()| Body::default())
+        }
         _ => return Err(command.not_served()),
     };
     response.map_err(from_sql_error)

@@ -50,7 +50,7 @@ fn a_repeated_erasure_removes_the_budgets_tickets_and_recipients_of_one_user() {
     };
     assert_eq!(payers(), ["user:dana user:erin"; 4]);
 
-    let erase = || world.operate("erase-user", &json!({ "user": "dana" }));
+    let erase = || world.operate("erase-user", &json!({ "user": "dana", "listed": 0 }));
     world.on_call(|object, _| match object {
         ObjectName::Shard(1) => CallFate::LoseRequest,
         _ => CallFate::Answer,
