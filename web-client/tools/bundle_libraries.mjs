@@ -1,5 +1,4 @@
 // A step of the client's build: puts `@bufbuild/protobuf` with the generated code, and `bidi-js`, each into the one script that imports it.
-// It also joins a few of our own modules with their private parts.
 //
 //     node web-client/tools/bundle_libraries.mjs DIST
 //
@@ -9,7 +8,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { build } from "esbuild";
 
-const dist = fs.realpathSync(process.argv[2]);
+const dist = path.resolve(process.argv[2]);
 const transport = path.join(dist, "backend/transport");
 
 /**
@@ -35,67 +34,16 @@ const pureEnums = editing(/\/descriptor_pb\.js$/, (text) =>
   ),
 );
 
-/** @type {import("esbuild").BuildOptions} */
-const IN_PLACE = {
+await build({
+  entryPoints: ["backend/transport/protobuf.js", "rules/content/bidi.js"].map((script) => path.join(dist, script)),
   outdir: dist,
   outbase: dist,
   allowOverwrite: true,
   bundle: true,
   format: "esm",
   target: "es2022",
-};
-
-await build({
-  ...IN_PLACE,
-  entryPoints: ["backend/transport/protobuf.js", "rules/content/bidi.js"].map((script) => path.join(dist, script)),
   // The library would read a variable that turns its 64-bit numbers into strings.
   define: { process: "undefined" },
   plugins: [plainDescriptors, pureEnums],
 });
 for (const file of fs.globSync("generated/**/*.js", { cwd: transport })) fs.rmSync(path.join(transport, file));
-
-/**
- * Puts `parts` into the script of `owner`, and deletes them. Without a bundler, each script costs a request and is compressed alone.
- * If another module or a test of the package needs a part, take it off the list.
- * @param {string} folder @param {string} owner @param {string[]} parts
- */
-async function join(folder, owner, parts) {
-  const scriptOf = (/** @type {string} */ name) => path.join(folder, `${name}.js`);
-  const joined = [owner, ...parts].map(scriptOf);
-  /** @type {import("esbuild").Plugin} */
-  const keepOtherImports = {
-    name: "keep other imports",
-    setup: ({ onResolve }) =>
-      onResolve({ filter: /^\./ }, ({ resolveDir, path: specifier }) => {
-        const file = path.join(resolveDir, specifier);
-        if (joined.includes(file)) return undefined;
-        const relative = path.relative(folder, file).replaceAll(path.sep, "/");
-        return { path: relative.startsWith(".") ? relative : `./${relative}`, external: true };
-      }),
-  };
-  await build({ ...IN_PLACE, entryPoints: [scriptOf(owner)], plugins: [keepOtherImports] });
-  for (const part of parts) fs.rmSync(scriptOf(part));
-}
-
-await join(transport, "connection", [
-  "body",
-  "call_credentials",
-  "http_sender",
-  "limit_backoff",
-  "network_watch",
-  "response",
-  "socket",
-  "socket_calls",
-  "socket_health",
-  "stream_opener",
-  "unary",
-]);
-await join(path.join(dist, "owner/push"), "reconciler", [
-  "calls",
-  "eviction",
-  "recipient",
-  "recipient_client",
-  "rows",
-  "rules/recipient_state",
-  "rules/subscription_diff",
-]);
