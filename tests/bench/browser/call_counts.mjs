@@ -26,7 +26,7 @@ export function countCalls() {
   function wordsOf(value, depth = 3) {
     if (depth === 0 || typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return [];
     return Object.entries(value).flatMap(([key, field]) =>
-      typeof field === "string" && /^(kind|type|method|name|stage)$/.test(key) ? field : wordsOf(field, depth - 1),
+      typeof field === "string" && /^(kind|type|operation|stage)$/.test(key) ? field : wordsOf(field, depth - 1),
     );
   }
 

@@ -1,6 +1,7 @@
 // What a received post costs a user's page with `<Chat>` and a list, and a page that only reads and acknowledges `messages()`.
 // `post` measures the CPU time. `counts` counts the calls of the browser in a run of its own, because counting costs time.
 
+import assert from "node:assert/strict";
 import { until } from "../../support/until.mjs";
 import { loginOf } from "../../support/users.mjs";
 import { BUILDS, inTurns, isComparison, reportBuilds } from "../support/builds.mjs";
@@ -71,7 +72,9 @@ class Reader {
   /** Returns the calls for each of some posts. A post waits for the end of the one before, so no two share a call. */
   async count() {
     await this.receive(2);
-    await this.#tab.takeCalls();
+    // Opening makes calls of every kind. So a count of 0 below is no fault of the counter.
+    const kinds = (await this.#tab.takeCalls()).map(({ kind }) => kind);
+    assert.deepEqual(new Set(kinds), new Set(Object.keys(KINDS)));
     const posts = [];
     while (posts.length < COUNTED_POSTS) {
       await this.receive(1);
@@ -90,6 +93,7 @@ async function fillLists(url, readers, count) {
     const content = withContext(textOf(0), { at: await writer.checkedNow(), after: null });
     await Promise.all(readers.map((reader) => reader.accept(writer.address)));
     await Promise.all(readers.map((reader) => writer.send(reader.address, content)));
+    await writer.settled({ quietMs: 0 });
     await writer.close();
   }
 }
