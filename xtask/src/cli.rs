@@ -264,7 +264,7 @@ pub(crate) struct SimOptions {
 /// A group of benchmarks.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, ValueEnum)]
 pub(crate) enum Family {
-    /// A page in Chromium: its start with a long history, missed posts, and the cost of its views. Linux only.
+    /// A page in Chromium: its start with a long history, missed posts, the cost of a post in a chat, and a first visit. Linux only.
     Browser,
     /// Endpoints in Node: the CPU time and bytes of a post, missed posts, a broadcast, and the start with a long history.
     Node,
@@ -291,7 +291,8 @@ pub(crate) enum Family {
 #[command(after_help = "Examples:\n  \
     cargo xtask bench                        every family, written to docs/benchmarks.md\n  \
     cargo xtask bench publish query          only these two\n  \
-    cargo xtask bench publish --quick        a shorter run, printed only\n\n\
+    cargo xtask bench publish --quick        a shorter run, printed only\n  \
+    cargo xtask bench --against HEAD~3       this client and an earlier one, in Chromium\n\n\
     Each result is a ratio to a baseline; the two are measured alternately.\n\
     Fails when every run breaks a guard, or misses a goal that has no guard.")]
 pub(crate) struct BenchArguments {
@@ -301,6 +302,10 @@ pub(crate) struct BenchArguments {
     /// Do a short run and only print the results.
     #[arg(long)]
     pub(crate) quick: bool,
+    /// Compare the client with that of this commit, in Chromium. Its build is kept in target/against.
+    /// `CONCLAVE_BENCH_PARTS` selects some of: start,post,counts,visit.
+    #[arg(long, value_name = "COMMIT", conflicts_with = "families")]
+    pub(crate) against: Option<String>,
 }
 
 /// `cargo xtask fuzz`

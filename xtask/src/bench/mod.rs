@@ -1,5 +1,6 @@
 //! `cargo xtask bench`: compares Conclave with baselines and updates docs/benchmarks.md.
 //!
+//! - [`earlier`]: builds the commit that `--against` names;
 //! - [`figure`]: one result;
 //! - [`machine`]: describes the machine;
 //! - [`page`]: writes the tables of docs/benchmarks.md.
@@ -7,6 +8,7 @@
 //! A benchmark *family* is a script in `tests/bench/`. It starts a deployment through xtask, as the tests do, and prints
 //! one JSON result per line.
 
+mod earlier;
 mod figure;
 mod machine;
 mod page;
@@ -18,6 +20,7 @@ use std::{
 
 use anyhow::Context as _;
 use clap::ValueEnum as _;
+use earlier::EarlierBuild;
 use figure::Figure;
 
 use crate::{
@@ -33,6 +36,9 @@ use crate::{
 const PAGE: &str = "docs/benchmarks.md";
 
 impl Family {
+    /// The families whose scripts take `--against`.
+    const COMPARABLE: &[Self] = &[Self::Browser];
+
     /// Returns the name of the family's script and table.
     fn name(self) -> &'static str {
         match self {
@@ -67,8 +73,13 @@ impl Family {
 /// Runs the requested families and returns whether every figure [is good enough](Figure::is_good_enough). Fails if a build,
 /// a benchmark or the page update fails.
 pub(crate) fn run(workspace: &Workspace, arguments: &BenchArguments) -> anyhow::Result<bool> {
+    let revision = arguments.against.as_deref();
+    let earlier = revision
+        .map(|name| EarlierBuild::of(workspace, name))
+        .transpose()?;
     let tools = Tools::ready_for_all_tests(workspace)?;
     let families = match arguments.families.as_slice() {
+        [] if earlier.is_some() => Family::COMPARABLE,
         [] => Family::value_variants(),
         named => named,
     };
@@ -82,7 +93,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &BenchArguments) -> anyhow::
     let mut are_met = true;
     for family in families {
         let (name, before) = (family.name(), machine::load());
-        let figures = measure(workspace, &tools, *family, arguments.quick)
+        let figures = measure(workspace, &tools, *family, arguments.quick, earlier.as_ref())
             .with_context(|| format!("measuring {name}"))?;
         are_met &= figures.iter().all(Figure::is_good_enough);
         println!("\n{}", page::table(&figures));
@@ -91,25 +102,41 @@ pub(crate) fn run(workspace: &Workspace, arguments: &BenchArguments) -> anyhow::
         }
         let path = workspace.path(PAGE);
         let text = fs_err::read_to_string(&path)?;
+        let (name, baseline) = match &earlier {
+            Some(EarlierBuild { commit, .. }) => (
+                format!("{name}-against"),
+                format!(" The baseline is commit {commit:.8}."),
+            ),
+            None => (name.to_owned(), String::new()),
+        };
         let section = format!(
-            "{}\n\n{}",
+            "{}{baseline}\n\n{}",
             machine::described(workspace, &before),
             page::table(&figures)
         );
-        let written = page::replace(&text, name, &section)?;
+        let written = page::replace(&text, &name, &section)?;
         fs_err::write(&path, written)?;
         progress::step(format_args!("{name} is written to {PAGE}"));
     }
     Ok(are_met)
 }
 
-fn measure(workspace: &Workspace, tools: &Tools, family: Family, quick: bool) -> anyhow::Result<Vec<Figure>> {
+fn measure(
+    workspace: &Workspace,
+    tools: &Tools,
+    family: Family,
+    quick: bool,
+    earlier: Option<&EarlierBuild>,
+) -> anyhow::Result<Vec<Figure>> {
     let name = family.name();
     progress::step(format_args!("bench {name}"));
     let mut command = tools.node();
     command.arg(workspace.path(format!("tests/bench/{name}.mjs")));
     if matches!(family, Family::Browser | Family::Node | Family::Trips) {
         command.env(Browser::Chromium.variable(), Browser::Chromium.find_or_install()?);
+    }
+    if let Some(earlier) = earlier {
+        command.arg("--against").arg(&earlier.client);
     }
     command.args(quick.then_some("--quick")).stdout(Stdio::piped());
     let mut running = children::start(&mut command)?;

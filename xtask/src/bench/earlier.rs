@@ -1,0 +1,100 @@
+//! Builds the client package of an earlier commit, for `--against`.
+//!
+//! The steps of a build change over time, so the commit is exported and built by its own xtask. That takes minutes, so the
+//! package stays in `target/against/COMMIT`.
+
+use std::{path::PathBuf, process::Command};
+
+use anyhow::Context as _;
+use fs_err as fs;
+
+use crate::{children, lock, progress, workspace::Workspace};
+
+/// A commit whose client package is built.
+#[derive(Debug)]
+pub(super) struct EarlierBuild {
+    /// The commit's full hash.
+    pub(super) commit: String,
+    /// The unpacked package.
+    pub(super) client: PathBuf,
+}
+
+impl EarlierBuild {
+    /// Builds the commit that `revision` names, unless its package is kept. Fails if git does not know it, or its build fails.
+    pub(super) fn of(workspace: &Workspace, revision: &str) -> anyhow::Result<Self> {
+        let commit = children::output(
+            git(workspace)
+                .args(["rev-parse", "--verify", "--quiet", "--end-of-options"])
+                .arg(format!("{revision}^{{commit}}")),
+        )
+        .with_context(|| {
+            format!("git finds no commit `{revision}` in this clone; check the name, or fetch it")
+        })?;
+        let client = workspace
+            .target()
+            .join("against")
+            .join(&commit)
+            .join("client-package");
+        let earlier = Self { commit, client };
+        let _turn = lock::wait_for(workspace, "comparison")?;
+        if !earlier.client.exists() {
+            progress::step(format_args!(
+                "building the client of {revision}; this takes several minutes, once"
+            ));
+            earlier.build(workspace)?;
+        }
+        progress::step(format_args!("comparing with {}", earlier.client.display()));
+        Ok(earlier)
+    }
+
+    fn build(&self, workspace: &Workspace) -> anyhow::Result<()> {
+        // A failed build leaves this folder, so the next one does not compile everything again.
+        let source = self.client.with_file_name("source");
+        let archive = source.join("source.tar");
+        let target = source.join("target");
+        fs::create_dir_all(&source)?;
+        children::run(
+            "exporting the earlier commit",
+            git(workspace)
+                .args(["archive", "--output"])
+                .arg(&archive)
+                .arg(&self.commit),
+        )?;
+        children::run(
+            "unpacking the earlier commit",
+            Command::new("tar").arg("-xf").arg(&archive).current_dir(&source),
+        )?;
+        children::run(
+            "the build of the earlier commit",
+            workspace
+                .cargo()
+                .args(["xtask", "build", "client"])
+                .current_dir(&source)
+                .env("CARGO_TARGET_DIR", &target),
+        )?;
+        fs::rename(target.join("client-package"), &self.client)?;
+        Ok(fs::remove_dir_all(source)?)
+    }
+}
+
+fn git(workspace: &Workspace) -> Command {
+    let mut git = Command::new("git");
+    git.current_dir(workspace.root());
+    git
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_revision_that_is_no_commit_is_refused_by_its_name() {
+        for revision in ["no-such-commit", "HEAD:README.md", "--all"] {
+            let error = EarlierBuild::of(&Workspace::here(), revision).expect_err(revision);
+            assert!(
+                error.to_string().contains(&format!("no commit `{revision}`")),
+                "{error}"
+            );
+        }
+    }
+}
