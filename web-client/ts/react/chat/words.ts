@@ -185,6 +185,7 @@ function errorText(error: unknown): string {
   return (error instanceof ConclaveError && ADVICE[error.code]) || `That did not work: ${describeError(error)}`;
 }
 
+/** The English words. Use them to say the same beside a chat, as in `CHAT_WORDS.error(error)`. */
 export const CHAT_WORDS: ChatWords = {
   party: (party) => party.slice(party.indexOf(":") + 1),
   tag: (party) => (isAgent(party) ? "agent" : undefined),

@@ -1,15 +1,14 @@
 // Small parts that all components use.
 
 import { type AgentAddress, ConclaveError } from "@conclave/client";
-import { useEndpoint } from "@conclave/client/react";
+import { CHAT_WORDS, useEndpoint } from "@conclave/client/react";
 import { type ComponentProps, useEffect, useState } from "react";
 
 /** An error in a user's words. The message of an outage, such as the wait for a restore, is written for the operator. */
 export function messageOf(error: unknown, advice = "Try again later."): string {
   if (error instanceof ConclaveError && ["network-unavailable", "unavailable"].includes(error.code))
     return `The service is unavailable for now. ${advice}`;
-  if (error instanceof ConclaveError && error.code === "unauthenticated")
-    return "Your login is no longer accepted. Reload the page, and sign in again.";
+  if (error instanceof ConclaveError && error.code === "unauthenticated") return CHAT_WORDS.error(error);
   return error instanceof Error ? error.message : String(error);
 }
 
