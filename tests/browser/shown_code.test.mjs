@@ -21,7 +21,7 @@ const html = (script) => `<!doctype html><div id="root"></div><script type="modu
 describe("the code that we show", () => {
   const suite = inBrowser({ shards: 1, variables: { CONCLAVE_ALLOWED_ORIGINS: "*", CONCLAVE_FILES_ENABLED: "true" } });
   const project = makeProject({});
-  let vite, bob;
+  let vite, Endpoint, bob;
 
   /** The README's example without its own post. It logs `version` with each message. */
   const readmeApp = (version) =>
@@ -88,7 +88,7 @@ describe("the code that we show", () => {
       server: { port: 0, host: "127.0.0.1", watch: null },
     });
     await vite.listen();
-    const { Endpoint } = await import(path.join(project.path, "node_modules/@conclave/client/dist/node.js"));
+    ({ Endpoint } = await import(path.join(project.path, "node_modules/@conclave/client/dist/node.js")));
     bob = await Endpoint.open({ url: suite.deployment.url, name: "bob", store: path.join(project.path, "bob.db") });
   });
   after(async () => {
@@ -286,6 +286,60 @@ describe("the code that we show", () => {
     assert.deepEqual(styles, ["rgb(102, 51, 153)", "0px", "20px", 384]);
     assert.match(await page.getByRole("alert").textContent(), /"user:bob" is not the address.*addressWith/);
     await page.getByText("Choose a conversation").waitFor();
+    assert.deepEqual(page.said, []);
+  });
+
+  test("a new post renders no old post and no other line, and makes no formatter or observer", async () => {
+    await using context = await suite.browser.newContext();
+    await context.addInitScript(() => {
+      window.counts = {};
+      window.count = (name) => void (window.counts[name] = (window.counts[name] ?? 0) + 1);
+      const spy = (owner, name) => {
+        const counting =
+          (call) =>
+          (...args) => (window.count(`${name}()`), call(...args));
+        owner[name] = new Proxy(owner[name], {
+          apply: counting(Reflect.apply),
+          construct: counting(Reflect.construct),
+        });
+      };
+      spy(Date.prototype, "toLocaleString");
+      spy(Intl, "DateTimeFormat");
+      spy(window, "ResizeObserver");
+    });
+    // A part asks for its words each time that it renders.
+    const imports = `import { Chat, ConclaveProvider, ConversationList, useConversations } from "@conclave/client/react";
+      const words = {
+        party: (party) => (party === "agent:idle" && count("other line"), party),
+        authorsDate: () => (count("old post"), "long ago"),
+      };
+      function Page() {
+        useConversations();
+        return <><ConversationList words={words} onSelect={() => {}} /><Chat words={words} address="agent:bob" /></>;
+      }`;
+    const element = `<ConclaveProvider url="${suite.deployment.url}" name="counter"><Page /></ConclaveProvider>`;
+    const page = await visitApp(context, "counter", imports, element);
+    const hasRead = async (...texts) => {
+      await shows(page, ...texts);
+      const line = page.locator(".conclave-line", { hasText: texts.at(-1), hasNotText: "unread" });
+      await line.waitFor();
+    };
+    await isRegistered("counter");
+    await using idle = await Endpoint.open({ url: suite.deployment.url, name: "idle", store: ":memory:" });
+    await idle.send("agent:counter", "hello");
+    await send("counter", [
+      { type: "text", text: "first" },
+      { type: "data", value: { conclave: "context", at: 1, after: null } },
+    ]);
+    await hasRead("first");
+    await send("counter", "second");
+    await hasRead("first", "second");
+    const counts = await page.evaluate(() => window.counts);
+    assert.ok(counts["old post"] > 0 && counts["other line"] > 0);
+
+    await send("counter", "third");
+    await hasRead("first", "second", "third");
+    assert.deepEqual(await page.evaluate(() => window.counts), counts);
     assert.deepEqual(page.said, []);
   });
 

@@ -8,6 +8,7 @@ import { isOwn, partiesOf, signersNeeded } from "../../conversations/rules/membe
 import type { Row } from "../../conversations/rules/types.js";
 import { useConnection, useReadable, useSession } from "../provider.js";
 import { useConversation } from "../use_conversations.js";
+import { useStableCallback } from "../use_stable_callback.js";
 import { Composer } from "./composer.js";
 import { ExportPanel, useExport } from "./export.js";
 import { Faces, Names } from "./names.js";
@@ -88,6 +89,7 @@ function Conversation(props: ConversationProps): ReactNode {
   const keepFocus = (): void => progress.scroller?.focus();
   const exporting = useExport(view, show);
   const blocking = useTask(show);
+  const send = useStableCallback(view.send);
   const titleId = useId();
 
   const { words } = show;
@@ -129,8 +131,8 @@ function Conversation(props: ConversationProps): ReactNode {
         <Composer
           address={address}
           writing={writingOf(facts)}
-          seen={progress.seen}
-          send={view.send}
+          getSeen={progress.getSeen}
+          send={send}
           onSubmit={progress.onAnswer}
           autoFocus={autoFocus}
           show={show}

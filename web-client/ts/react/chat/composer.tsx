@@ -1,5 +1,5 @@
 /** The message field of a chat, with the files of the next post, and the posts that are not stored yet. A `DraftStore` has its state. */
-import { type ReactNode, type SyntheticEvent, useEffect, useLayoutEffect, useRef } from "react";
+import { memo, type ReactNode, type SyntheticEvent, useEffect, useLayoutEffect, useRef } from "react";
 import { markHidden } from "../../rules/content/hidden.js";
 import type { Address } from "../../rules/types.js";
 import type { Row } from "../../conversations/rules/types.js";
@@ -47,21 +47,26 @@ interface ComposerProps {
   readonly address: Address;
   readonly writing: Writing;
   /** The rows that the person has seen; `undefined` while the conversation loads. */
-  readonly seen: readonly Row[] | undefined;
+  readonly getSeen: () => readonly Row[] | undefined;
   readonly send: ConversationActions["send"];
   readonly onSubmit: () => void;
   readonly autoFocus: boolean;
   readonly show: Presenter;
 }
 
-export function Composer({ address, writing, seen, send, onSubmit, autoFocus, show }: ComposerProps): ReactNode {
+export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerProps): ReactNode {
+  const { address, writing, getSeen, send, onSubmit, autoFocus, show } = props;
   const { words } = show;
   const [draft, store] = useDraft(address);
   const field = useRef<HTMLTextAreaElement>(null);
   const picker = useRef<HTMLInputElement>(null);
   const isComposing = useRef(false);
-  useEffect(() => void (autoFocus && focusUnlessTouch(field.current)), [autoFocus]);
-  useLayoutEffect(() => void (field.current && fitToText(field.current)), [draft.text]);
+  useEffect(() => {
+    if (autoFocus) focusUnlessTouch(field.current);
+  }, [autoFocus]);
+  useLayoutEffect(() => {
+    if (field.current) fitToText(field.current);
+  }, [draft.text]);
   // A text stays in sight also if it can no longer be sent.
   if (writing === "closed" && draft.isEmpty) return null;
 
@@ -73,10 +78,10 @@ export function Composer({ address, writing, seen, send, onSubmit, autoFocus, sh
       field.current?.blur();
       field.current?.focus();
     }
-    if (store.submit(send, seen ?? [])) onSubmit();
+    if (store.submit(send, getSeen() ?? [])) onSubmit();
   }
   function setFiles(files: readonly File[]): void {
-    store.edit({ files }, seen);
+    store.edit({ files }, getSeen());
     focusUnlessTouch(field.current);
   }
   // The pressed button will go.
@@ -131,7 +136,7 @@ export function Composer({ address, writing, seen, send, onSubmit, autoFocus, sh
           enterKeyHint="send"
           aria-label={words.message}
           aria-invalid={draft.isTooLong}
-          onChange={({ target }) => store.edit({ text: target.value }, seen)}
+          onChange={({ target }) => store.edit({ text: target.value }, getSeen())}
           onCompositionStart={() => (isComposing.current = true)}
           onCompositionEnd={() => (isComposing.current = false)}
           onKeyDown={(event) => {
@@ -152,4 +157,4 @@ export function Composer({ address, writing, seen, send, onSubmit, autoFocus, sh
       </div>
     </div>
   );
-}
+});

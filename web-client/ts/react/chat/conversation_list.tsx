@@ -1,9 +1,10 @@
 /** `<ConversationList>` shows this device's conversations beside a `<Chat>`, each with its last post and its number of unread posts. */
-import { type ReactNode, useRef, useState } from "react";
+import { memo, type ReactNode, useRef, useState } from "react";
 import { markHidden } from "../../rules/content/hidden.js";
 import type { Address, GroupAddress } from "../../rules/types.js";
 import type { ConversationSummary } from "../../conversations/rules/types.js";
 import { useConversations } from "../use_conversations.js";
+import { useStableCallback } from "../use_stable_callback.js";
 import { Faces, Names } from "./names.js";
 import { type ChatAppearance, type Presenter, usePresenter } from "./presenter.js";
 import { withStyles } from "./styles.js";
@@ -47,7 +48,7 @@ interface LineProps extends Pick<ConversationListProps, "onSelect"> {
   readonly show: Presenter;
 }
 
-function Line({ summary, isSelected, onSelect, show }: LineProps): ReactNode {
+const Line = /* @__PURE__ */ memo(function Line({ summary, isSelected, onSelect, show }: LineProps): ReactNode {
   const { address, sharedAddress, members, last, unread } = summary;
   const { words } = show;
   // An upload can fail while the person looks at another conversation.
@@ -79,7 +80,7 @@ function Line({ summary, isSelected, onSelect, show }: LineProps): ReactNode {
       </button>
     </li>
   );
-}
+});
 
 /**
  * Lists this device's conversations, the newest first, with strangers' invitations. It needs a {@link ConclaveProvider} above it, and
@@ -103,7 +104,8 @@ export function ConversationList(props: ConversationListProps): ReactNode {
     setLimit(limit + LINES_PER_PAGE);
   }
 
-  const { selected, onSelect, className = "" } = props;
+  const onSelect = useStableCallback(props.onSelect);
+  const { selected, className = "" } = props;
   const isEmpty = conversations.length + blocked.length === 0 && error === undefined;
   return (
     <div ref={withStyles} className={`conclave-conversations ${className}`}>

@@ -1,5 +1,5 @@
 /** Shows a file with its name and size, and the progress of its transfer. Nothing is downloaded until the person asks. */
-import { type ReactNode, useState } from "react";
+import { memo, type ReactNode, useState } from "react";
 import { markHidden } from "../../rules/content/hidden.js";
 import type { FilePart } from "../../rules/content/read.js";
 import { useEndpoint } from "../provider.js";
@@ -29,8 +29,13 @@ export function FileCard({ file, progressBar, children, show }: FileCardProps): 
   );
 }
 
+interface PostFileProps {
+  readonly file: FilePart;
+  readonly show: Presenter;
+}
+
 /** A file that a post names. */
-export function PostFile({ file, show }: { readonly file: FilePart; readonly show: Presenter }): ReactNode {
+export const PostFile = /* @__PURE__ */ memo(function PostFile({ file, show }: PostFileProps): ReactNode {
   const endpoint = useEndpoint();
   const { isBusy, failure, run, cancel } = useTask(show);
   const [done, setDone] = useState<number | undefined>(undefined);
@@ -53,4 +58,4 @@ export function PostFile({ file, show }: { readonly file: FilePart; readonly sho
       <Alert text={failure} />
     </>
   );
-}
+});

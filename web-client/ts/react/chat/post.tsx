@@ -5,7 +5,7 @@ import type { Row } from "../../conversations/rules/types.js";
 import { PostFile } from "./files.js";
 import { Avatar, Names } from "./names.js";
 import type { Presenter } from "./presenter.js";
-import { outcomeOf, shortened, signersOf, timesOf } from "./rules/post.js";
+import { outcomeOf, type Relation, shortened, signersOf, timesOf } from "./rules/post.js";
 import type { Scroller } from "./scroller.js";
 
 const QUOTE_LENGTH_MAX = 80;
@@ -19,12 +19,10 @@ export interface Signer {
   readonly isOwn: boolean;
 }
 
-interface PostProps {
+interface PostProps extends Relation {
   readonly row: Row;
   /** The post in the history, if it has got further signatures since the row was made. */
   readonly laterEntry: HistoryEntry | undefined;
-  readonly repliedTo: Row | "not-shown" | undefined;
-  readonly isCrossed: boolean;
   readonly isReplaced: boolean;
   /** Whether the post above has the same author. */
   readonly continues: boolean;
@@ -87,7 +85,9 @@ export const Post = /* @__PURE__ */ memo(function Post(props: PostProps): ReactN
   const { words } = show;
   const [isOpen, setIsOpen] = useState(false);
   const item = useRef<HTMLLIElement>(null);
-  useEffect(() => void (isOpen && item.current && scroller?.reveal(item.current)), [isOpen, scroller]);
+  useEffect(() => {
+    if (isOpen && item.current) scroller?.reveal(item.current);
+  }, [isOpen, scroller]);
   const { signed, stored } = signersOf(row);
   const quoted = typeof repliedTo === "object" ? shortened(repliedTo.text, QUOTE_LENGTH_MAX) : undefined;
   // Screen readers announce new posts and the end of an own one, but not each signature.

@@ -14,15 +14,24 @@ export interface ChatAppearance {
   readonly className?: string | undefined;
 }
 
+const DATE_PARTS = {
+  today: {},
+  thisYear: { day: "numeric", month: "short" },
+  otherYear: { day: "numeric", month: "short", year: "numeric" },
+} as const;
+
 export class Presenter {
   readonly words: ChatWords;
   readonly #locale: string | undefined;
   readonly #lists: Intl.ListFormat;
-  readonly #today = new Date();
+  readonly #today: Date;
+  /** A formatter is slow to make, and `toLocaleString` would make one for each call. */
+  readonly #times: Partial<Record<keyof typeof DATE_PARTS, Intl.DateTimeFormat>> = {};
 
-  constructor(own: Partial<ChatWords> | undefined, locale: string | undefined) {
+  constructor(own: Partial<ChatWords> | undefined, locale: string | undefined, today: Date) {
     this.words = { ...CHAT_WORDS, ...own };
     this.#locale = locale;
+    this.#today = today;
     this.#lists = new Intl.ListFormat(locale);
   }
 
@@ -43,10 +52,10 @@ export class Presenter {
   /** Gives the day too, unless it is today. */
   time(ms: number): string {
     const date = new Date(ms);
-    const year = date.getFullYear() === this.#today.getFullYear() ? undefined : "numeric";
-    const isToday = date.toDateString() === this.#today.toDateString();
-    const day = isToday ? {} : ({ day: "numeric", month: "short", year } as const);
-    return date.toLocaleString(this.#locale, { ...day, hour: "numeric", minute: "2-digit" });
+    const year = date.getFullYear() === this.#today.getFullYear() ? "thisYear" : "otherYear";
+    const age = date.toDateString() === this.#today.toDateString() ? "today" : year;
+    const parts = { ...DATE_PARTS[age], hour: "numeric", minute: "2-digit" } as const;
+    return (this.#times[age] ??= new Intl.DateTimeFormat(this.#locale, parts)).format(date);
   }
 
   size(bytes: number): string {
@@ -58,6 +67,6 @@ export class Presenter {
 
 /** Returns the same presenter until the words, the language or the day change, so that unchanged posts are not rendered again. */
 export function usePresenter({ words, locale }: ChatAppearance): Presenter {
-  const today = new Date().toDateString();
-  return useMemo(() => new Presenter(words, locale), [words, locale, today]);
+  const today = new Date().setHours(0, 0, 0, 0);
+  return useMemo(() => new Presenter(words, locale, new Date(today)), [words, locale, today]);
 }

@@ -28,9 +28,10 @@ export class Scroller {
 
   /** It is not if the tab is in the background, if a phone shows the list in its place, or if it lies outside the window. */
   get isOnScreen(): boolean {
+    if (this.#element.ownerDocument.hidden) return false;
     const { top, bottom, left, right, height } = this.#element.getBoundingClientRect();
     const isInWindow = top < innerHeight && bottom > 0 && left < innerWidth && right > 0;
-    return !this.#element.ownerDocument.hidden && height > 0 && isInWindow;
+    return height > 0 && isInWindow;
   }
 
   /** How many posts end above the lower edge of what the window shows. */
@@ -40,11 +41,12 @@ export class Scroller {
     return posts.findLastIndex((post) => post.getBoundingClientRect().bottom <= edge) + 1;
   }
 
-  /** Calls `onResize` when the chat or its content has another size, and `onMove` when another part of it may be visible. */
-  watch(onResize: () => void, onMove: () => void): () => void {
+  /** Keeps the place when the chat or its content has another size. Calls `onMove` when another part of it may be visible. */
+  watch(onMove: () => void): () => void {
     const element = this.#element;
     const stopping = new AbortController();
     const options = { signal: stopping.signal, passive: true, capture: true };
+    const onResize = (): void => (this.keepPlace(), onMove());
     const onScroll = (): void => (this.#onScroll(), onMove());
     // The page around the chat can scroll too. An event inside a shadow root does not reach the document.
     for (const target of [element, element.ownerDocument]) target.addEventListener("scroll", onScroll, options);
@@ -76,6 +78,8 @@ export class Scroller {
   /** Call this after the content or its size has changed. */
   keepPlace(): void {
     const element = this.#element;
+    // `watch` reports when the tab is shown again.
+    if (element.ownerDocument.hidden) return;
     // The person may have scrolled, and its event may still be on its way.
     this.#onScroll();
     const first = element.querySelector(".conclave-bubble");

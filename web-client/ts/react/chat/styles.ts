@@ -198,8 +198,8 @@ const COMPOSER = `
 .conclave-unsent > .conclave-buttons > :first-child { flex: 1 10rem; width: auto; }
 .conclave-unsent[data-state="failed"] { border-color: var(--_danger); }
 /* Most posts are stored within milliseconds, and must not flash here. */
-.conclave-unsent[data-state="sending"] { animation: conclave-late 0.4s step-end; }
-@keyframes conclave-late { from { max-height: 0; margin: 0; padding: 0; border-width: 0; } to { max-height: 100dvh; } }
+.conclave-unsent[data-state="sending"] { animation: conclave-late 0s 0.4s backwards; }
+@keyframes conclave-late { from { max-height: 0; margin: 0; padding: 0; border-width: 0; } }
 
 .conclave-field { display: flex; align-items: end; padding: 0.25rem; border: 1px solid var(--_edge); border-radius: calc(3 * var(--_radius)); }
 .conclave-field:has(textarea:focus) { outline: 2px solid var(--_accent); outline-offset: -1px; }

@@ -6,7 +6,7 @@ import type { ConversationSnapshot, Row } from "../../conversations/rules/types.
 import type { ConversationActions } from "../../conversations/types.js";
 import { Post, type Signer } from "./post.js";
 import type { Presenter } from "./presenter.js";
-import { isCrossed, repliedTo } from "./rules/post.js";
+import { withRelations } from "./rules/post.js";
 import { Button } from "./task.js";
 import { useLateSigners } from "./use_late_signers.js";
 import type { ReadProgressState } from "./use_read_progress.js";
@@ -32,7 +32,8 @@ export function Timeline({ address, own, view, progress, renderDetails, renderAf
   }, [view.members, own]);
 
   const asides = rows.map((row) => renderAfter?.(row));
-  const items = rows.map((row, index) => {
+  const related = useMemo(() => withRelations(rows), [rows]);
+  const items = related.map(({ row, repliedTo, isCrossed }, index) => {
     const isFirstNew = row.key === progress.firstNew;
     return (
       <Fragment key={row.key}>
@@ -40,8 +41,8 @@ export function Timeline({ address, own, view, progress, renderDetails, renderAf
         <Post
           row={row}
           laterEntry={row.entry && later.get(row.entry.position)}
-          repliedTo={repliedTo(rows, index)}
-          isCrossed={isCrossed(rows, index)}
+          repliedTo={repliedTo}
+          isCrossed={isCrossed}
           isReplaced={progress.isReplaced(row)}
           continues={rows[index - 1]?.author === row.author && !isFirstNew && !asides[index - 1]}
           isLast={index === rows.length - 1}

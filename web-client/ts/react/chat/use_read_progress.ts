@@ -1,8 +1,9 @@
-/** Joins a chat's scrolling element to the rule of what its reader has seen: it measures after each change, and marks those rows as read. */
+/** Joins a chat's scrolling element to the rule of what its reader has seen: it measures which rows she has reached, and marks them as read. */
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "react";
 import type { ConversationSnapshot, Row } from "../../conversations/rules/types.js";
 import type { ConversationActions } from "../../conversations/types.js";
 import { useEndpoint } from "../provider.js";
+import { useStableCallback } from "../use_stable_callback.js";
 import { hasBuriedPosts, ReadProgress } from "./rules/read_progress.js";
 import { Scroller } from "./scroller.js";
 
@@ -14,7 +15,7 @@ export interface ReadProgressState {
   readonly ref: (element: HTMLElement | null) => void;
   readonly scroller: Scroller | undefined;
   /** `undefined` while the conversation or its unread pages load. */
-  readonly seen: readonly Row[] | undefined;
+  readonly getSeen: () => readonly Row[] | undefined;
   /** How many posts of others lie below what the person has seen. */
   readonly unseen: number;
   readonly firstNew: string | undefined;
@@ -27,7 +28,10 @@ export interface ReadProgressState {
 function useUnreadPages(view: ConversationSnapshot & ConversationActions): boolean {
   const [pages, setPages] = useState(0);
   const isDue = hasBuriedPosts(view) && pages < UNREAD_PAGES_MAX;
-  useEffect(() => void (isDue && view.loadOlder().then(() => setPages(pages + 1))), [isDue, pages]);
+  const loadOlder = useStableCallback(view.loadOlder);
+  useEffect(() => {
+    if (isDue) void loadOlder().then(() => setPages(pages + 1));
+  }, [isDue, loadOlder, pages]);
   return isDue;
 }
 
@@ -39,23 +43,24 @@ export function useReadProgress(view: ConversationSnapshot & ConversationActions
   const [progress, setProgress] = useState(new ReadProgress());
   const revealed = useRef<string | undefined>(undefined);
 
+  const look = useStableCallback(() => {
+    if (isLoadingUnread || !scroller?.isOnScreen) return setProgress(progress.hide());
+    if (progress.isUpToDate(rows)) return;
+    // The line "New" decides where the chat scrolls, and only then is it known what she sees.
+    const shown = progress.show(rows);
+    setProgress(shown === progress ? progress.see(rows, scroller.reached) : shown);
+  });
+  useLayoutEffect(() => scroller?.watch(look), [scroller, look]);
   useLayoutEffect(() => {
-    if (element === null || scroller === undefined) return undefined;
-    const look = (): void => {
-      if (isLoadingUnread || !scroller.isOnScreen) return setProgress(progress.hide());
-      // The line "New" decides where the chat scrolls, and only then is it known what she sees.
-      const shown = progress.show(rows);
-      setProgress(shown === progress ? progress.see(rows, scroller.reached) : shown);
-    };
-    const update = (): void => (scroller.keepPlace(), look());
+    const hasLineMoved = revealed.current !== progress.firstNew;
+    // Measuring forces a layout. If a row that she has seen changes its size, `watch` notices that.
+    if (scroller === undefined || (!hasLineMoved && progress.isUpToDate(rows))) return;
     scroller.keepPlace();
-    const line = revealed.current === progress.firstNew ? null : element.querySelector(".conclave-first-new");
+    const line = hasLineMoved && element?.querySelector(".conclave-first-new");
     revealed.current = progress.firstNew;
-    if (line !== null && scroller.isFollowing) scroller.reveal(line);
+    if (line && scroller.isFollowing) scroller.reveal(line);
     look();
-
-    return scroller.watch(update, look);
-  }, [element, scroller, rows, progress, isLoadingUnread]);
+  }, [element, scroller, look, rows, progress, isLoadingUnread]);
 
   const seen = useMemo(() => progress.seenOf(rows), [progress, rows]);
   const log = useEndpoint()?.log;
@@ -65,24 +70,15 @@ export function useReadProgress(view: ConversationSnapshot & ConversationActions
     // After a failure the rows stay unread, which the list shows.
     if (isDue && !isLoadingUnread && log && scroller?.isOnScreen)
       markRead(seen).catch(log.onFailure("marking posts as read"));
-    return undefined;
-  }, [isDue, isLoadingUnread, log, seen, progress]);
+  }, [isDue, isLoadingUnread, log, markRead, scroller, seen]);
 
-  function onAnswer(): void {
+  const getSeen = useStableCallback(() => (view.isLoading || isLoadingUnread ? undefined : seen));
+  const onAnswer = useStableCallback(() => {
     setProgress(progress.answer());
     scroller?.follow();
-  }
+  });
   // At the end, only the page around the chat hides posts, and no button of ours would show them.
   const unseen = scroller?.isFollowing ? 0 : progress.unseenIn(rows);
   const isReplaced = (row: Row): boolean => progress.isReplaced(row);
-  const isLoading = view.isLoading || isLoadingUnread;
-  return {
-    ref,
-    scroller,
-    seen: isLoading ? undefined : seen,
-    unseen,
-    firstNew: progress.firstNew,
-    isReplaced,
-    onAnswer,
-  };
+  return { ref, scroller, getSeen, unseen, firstNew: progress.firstNew, isReplaced, onAnswer };
 }

@@ -1,5 +1,5 @@
 /** What a chat says about one post besides its text: how far it is signed, which time to believe, and what it answers. Does no I/O. */
-import { readContext } from "../../../rules/content/read.js";
+import { type PostContext, readContext } from "../../../rules/content/read.js";
 import type { AgentAddress, HistoryEntry } from "../../../rules/types.js";
 import type { ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
 
@@ -60,23 +60,42 @@ export function timesOf({ receivedAt, at, mine }: Pick<Row, "receivedAt" | "at" 
   return { time: receivedAt, claimed: isOff ? at : undefined };
 }
 
-/** A report names the post that a reply answers. So does a chat, unless that post stands right above. */
-export function repliedTo(rows: readonly Row[], index: number): Row | "not-shown" | undefined {
-  const replyTo = rows[index]?.replyTo;
-  if (replyTo === undefined || rows[index - 1]?.hash === replyTo) return undefined;
-  return rows.find(({ hash }) => hash === replyTo) ?? "not-shown";
+/** How a post relates to the other rows. */
+export interface Relation {
+  /** A report names the post that a reply answers. So does a chat, unless that post stands right above. */
+  readonly repliedTo: Row | "not-shown" | undefined;
+  /**
+   * Whether the post says that its author had not seen the last post of another member above it. She could later deny that it answers
+   * that post, so the reader must know.
+   */
+  readonly isCrossed: boolean;
 }
 
-/**
- * Whether a post says that its author had not seen the last post of another member above it. She could later deny that it answers that
- * post, so the reader must know.
- */
-export function isCrossed(rows: readonly Row[], index: number): boolean {
-  const row = rows[index];
-  const after = row && readContext(row.content)?.after;
-  if (row === undefined || after === undefined) return false;
-  const above = rows.findLastIndex(({ author }, at) => at < index && author !== row.author);
-  return above !== -1 && !rows.slice(above).some(({ hash }) => hash === after);
+const contexts = /* @__PURE__ */ new WeakMap<Row, PostContext | undefined>();
+
+/** Parses each row only once. */
+function contextOf(row: Row): PostContext | undefined {
+  if (!contexts.has(row)) contexts.set(row, readContext(row.content));
+  return contexts.get(row);
+}
+
+/** Returns each row with its relation, in linear time. */
+export function withRelations(rows: readonly Row[]): (Relation & { readonly row: Row })[] {
+  const indexes = new Map<string | null, number>(rows.map(({ hash }, index) => [hash, index]));
+  const lastIndexOf = (hash: string | null): number => indexes.get(hash) ?? -1;
+  let lastOfAnother = -1;
+  return rows.map((row, index) => {
+    const { author, replyTo } = row;
+    const above = rows[index - 1];
+    if (above?.author !== author) lastOfAnother = index - 1;
+    const after = contextOf(row)?.after;
+    const isQuoted = replyTo !== undefined && replyTo !== above?.hash;
+    return {
+      row,
+      repliedTo: isQuoted ? (rows[lastIndexOf(replyTo)] ?? "not-shown") : undefined,
+      isCrossed: after !== undefined && lastIndexOf(after) < lastOfAnother,
+    };
+  });
 }
 
 /** The start of a text. It never ends inside a character. */

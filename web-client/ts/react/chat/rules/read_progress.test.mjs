@@ -25,6 +25,14 @@ test("a row whose author has replaced its text is unseen until it is on the scre
   assert.equal(keysOf(replaced.filter((one) => progress.isReplaced(one))), "c");
 });
 
+test("a signature needs no measuring, but a new row, a replaced text and a return to unread rows do", () => {
+  const progress = new ReadProgress().show(ROWS).see(ROWS, 4);
+  assert.equal(progress.isUpToDate(ROWS.with(2, row("c", { status: "certified" }))), true);
+  assert.equal(progress.isUpToDate([...ROWS, row("e")]), false);
+  assert.equal(progress.isUpToDate(ROWS.with(2, row("c", { hash: "another" }))), false);
+  assert.equal(progress.hide().isUpToDate(ROWS), false);
+});
+
 test("fifty fillers do not bury an unread post", () => {
   assert.equal(hasBuriedPosts({ rows: ROWS, unread: 3, hasOlder: true }), true);
   assert.equal(hasBuriedPosts({ rows: ROWS, unread: 2, hasOlder: true }), false);

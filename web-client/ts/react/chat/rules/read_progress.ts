@@ -33,6 +33,11 @@ export class ReadProgress {
     return rows.filter((row) => this.#isSeen(row));
   }
 
+  /** Whether neither `show` nor `see` would change anything, so that the screen need not be measured. */
+  isUpToDate(rows: readonly Row[]): boolean {
+    return this.show(rows) === this && rows.every((row) => this.#isSeen(row));
+  }
+
   /** A dishonest author can announce one text, and have another certified. */
   isReplaced({ key, hash }: Row): boolean {
     return (this.#seen.get(key)?.first ?? hash) !== hash;
