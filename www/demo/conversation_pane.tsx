@@ -21,8 +21,9 @@ const PLAYGROUND =
 export class ConversationPane {
   readonly address: Address;
   readonly details: HTMLElement;
+  /** Returns a new element each time, so that React draws the new remarks. */
+  readonly chat: () => ReactNode;
   readonly #endpoint: Endpoint;
-  readonly #props: ChatProps;
   /** What the experiments have said, by the key of the post that it follows. */
   readonly #remarks = new Map<string, readonly HTMLElement[]>();
 
@@ -36,7 +37,7 @@ export class ConversationPane {
       paneButton("list", element("span", { class: "visually-hidden" }, "Conversations")),
       paneButton("details", experiments === undefined ? "Details" : "Experiments"),
     ];
-    this.#props = {
+    const props: ChatProps = {
       address,
       autoFocus: true,
       verifyUrl: "/verify/",
@@ -46,6 +47,7 @@ export class ConversationPane {
       renderDetails: (row) => <Proof endpoint={endpoint} address={address} entry={row.entry} />,
       renderAfter: (row) => this.#remarksAfter(row),
     };
+    this.chat = () => <Chat {...props} />;
     if (experiments === undefined) return;
     experiments.onRemark = (content) => {
       const remark = element("div", { class: "remark", "data-testid": "remark" }, content);
@@ -54,10 +56,6 @@ export class ConversationPane {
       onChange();
       remark.scrollIntoView({ block: "nearest" });
     };
-  }
-
-  chat(): ReactNode {
-    return <Chat {...this.#props} />;
   }
 
   #remarksAfter({ key }: Row): ReactNode {

@@ -1,7 +1,7 @@
 // A person's page of a deal: the current conversation, and under it those that have ended. The witness says which is which.
 import { addressWith } from "@conclave/client/app";
 import { Chat, useConnection, useConversations, useEndpoint } from "@conclave/client/react";
-import { useEffect, useState } from "react";
+import { useCallback, useEffect, useEffectEvent, useState } from "react";
 import { api, timeText } from "./api.js";
 
 const WORDS = {
@@ -16,12 +16,12 @@ function useDeal(id) {
   const [state, setState] = useState({});
   const { conversations } = useConversations();
   const news = conversations.map(({ address, last }) => `${address} ${last?.key} ${last?.status}`).join();
-  const load = () =>
-    api("POST", `deals/${id}/visit`).then(
-      (deal) => setState({ deal }),
-      (error) => setState(({ deal }) => ({ deal, error })),
-    );
   useEffect(() => {
+    const load = () =>
+      api("POST", `deals/${id}/visit`).then(
+        (deal) => setState({ deal }),
+        (error) => setState(({ deal }) => ({ deal, error })),
+      );
     const loadIfShown = () => void (document.hidden || load());
     loadIfShown();
     const timer = setTimeout(loadIfShown, WITNESS_LAG_MS);
@@ -97,7 +97,8 @@ export function Room({ id, user }) {
 function MoveHere({ isFirst, other, moveHere }) {
   const [error, setError] = useState();
   const move = () => void moveHere().catch(setError);
-  useEffect(() => (isFirst ? move() : undefined), [isFirst]);
+  const moveUnasked = useEffectEvent(move);
+  useEffect(() => (isFirst ? moveUnasked() : undefined), [isFirst]);
   if (isFirst && !error) return <p>Loading…</p>;
   const problem = error?.code === "unknown-agent" ? `${other} has got a mail, and must open the deal once.` : error?.message;
   return (
@@ -112,14 +113,15 @@ function MoveHere({ isFirst, other, moveHere }) {
 function Contact({ address, devices, other }) {
   const endpoint = useEndpoint();
   const otherDevice = devices.find((device) => device !== endpoint.address);
-  const [{ isBlocked, error }, setState] = useState({});
-  const fail = (thrown) => setState({ isBlocked, error: thrown });
-  async function read() {
+  const [isBlocked, setIsBlocked] = useState(false);
+  const [error, setError] = useState();
+  const read = useCallback(async () => {
     const contact = (await endpoint.contacts()).find(({ agent }) => agent === otherDevice);
-    setState({ isBlocked: contact?.standing === "blocked" });
-  }
-  useEffect(() => void endpoint.accept(address).then(read).catch(fail), [endpoint, address]);
-  const toggle = () => (isBlocked ? endpoint.unblock(otherDevice) : endpoint.block(otherDevice)).then(read).catch(fail);
+    setIsBlocked(contact?.standing === "blocked");
+    setError(undefined);
+  }, [endpoint, otherDevice]);
+  useEffect(() => void endpoint.accept(address).then(read).catch(setError), [endpoint, address, read]);
+  const toggle = () => (isBlocked ? endpoint.unblock(otherDevice) : endpoint.block(otherDevice)).then(read).catch(setError);
   return (
     <>
       <p className="actions">

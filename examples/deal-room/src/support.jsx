@@ -1,14 +1,14 @@
 // Support's page of a deal: all its conversations as the first witness has them. It needs no endpoint.
 import { contentText, readContent } from "@conclave/client";
-import { useEffect, useState } from "react";
+import { useCallback, useEffect, useState } from "react";
 import { api, timeText } from "./api.js";
 import { GAP_MS_MAX, withFindings } from "./findings.js";
 
 export function Support({ id }) {
   const [{ deal, error }, setState] = useState({});
-  const fail = (thrown) => setState({ error: thrown });
-  const load = () => api("GET", `deals/${id}/record`).then((record) => setState({ deal: record }), fail);
-  useEffect(() => void load(), [id]);
+  const fail = useCallback((thrown) => setState({ error: thrown }), []);
+  const load = useCallback(() => api("GET", `deals/${id}/record`).then((record) => setState({ deal: record }), fail), [id, fail]);
+  useEffect(() => void load(), [load]);
   if (!deal) return error ? <p role="alert">{error.message}</p> : <p>Loading…</p>;
 
   const close = () => confirm("Close the deal for both?") && api("POST", `deals/${id}/close`).then(load, fail);

@@ -51,11 +51,13 @@ export function ConclaveProvider(props: ConclaveProviderProps): ReactNode {
   useEffect(() => void (latest.current = props));
   const { endpoint, ...options } = props as OpenOptions & { readonly endpoint?: Endpoint };
   const { url, backend, name, user, store, storageName, readOnly, credential } = options;
+  // oxlint-disable react/exhaustive-deps, react/use-memo, react/refs -- Only the props that select the agent open another endpoint.
   const session = useMemo(
     () =>
       new Session(endpoint ? { open: async () => endpoint } : openerOf(options, () => latest.current as OpenOptions)),
     [endpoint, String(url), backend, name, user, String(store), storageName, readOnly, credential === undefined],
   );
+  // oxlint-enable react/exhaustive-deps, react/use-memo, react/refs
   useEffect(() => {
     session.start();
     return () => session.stop();

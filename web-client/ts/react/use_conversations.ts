@@ -5,7 +5,7 @@ import type { Address } from "../rules/types.js";
 import { optionCheck } from "../rules/util/options.js";
 import { conversation, conversations } from "../app/conversations.js";
 import { LOADING, LOADING_LIST } from "../conversations/rules/loading.js";
-import type { ConversationSnapshot, ConversationsSnapshot } from "../conversations/rules/types.js";
+import type { ConversationSnapshot, ConversationsSnapshot, Row } from "../conversations/rules/types.js";
 import type { ConversationActions, ConversationsOptions, ConversationView } from "../conversations/types.js";
 import { useReadable } from "./provider.js";
 import { useLive } from "./use_live.js";
@@ -24,8 +24,12 @@ export function useConversations(options: ConversationsOptions = {}): Conversati
   return useLive(endpoint && conversations(endpoint, options), LOADING_LIST);
 }
 
-/** The actions of a component that has rendered this snapshot. */
-function actionsOf(view: ConversationView | undefined, { rows, error }: ConversationSnapshot): ConversationActions {
+/** The actions of a component that has rendered these rows. */
+function actionsOf(
+  view: ConversationView | undefined,
+  rows: readonly Row[],
+  error: Error | undefined,
+): ConversationActions {
   const open = (): ConversationView => {
     if (view === undefined)
       throw error ?? new ConclaveError("closed", "the conversation is not open: wait for `isLoading` to end");
@@ -69,7 +73,7 @@ export function useConversation(
     }
   }, [endpoint, address]);
   const snapshot = useLive(view, initial);
-  const actions = useMemo(() => actionsOf(view, snapshot), [view, snapshot.rows, snapshot.error]);
+  const actions = useMemo(() => actionsOf(view, snapshot.rows, snapshot.error), [view, snapshot.rows, snapshot.error]);
   const isDue = options.markRead === true && snapshot.unread > 0;
   useEffect(() => {
     if (!isDue || endpoint === undefined) return undefined;

@@ -8,6 +8,7 @@ import type { PushOptions } from "../endpoint/push/targets.js";
 import { ConclaveError } from "../rules/errors.js";
 import { optionCheck } from "../rules/util/options.js";
 import { useConnection, useEndpoint, useProvidedSession } from "./provider.js";
+import { useStableCallback } from "./use_stable_callback.js";
 
 /** How to notify. */
 export interface NotificationsOptions extends PushOptions {
@@ -51,9 +52,9 @@ const notAllowed = (): ConclaveError =>
   new ConclaveError("permission-denied", "Allow notifications for this site in your browser's settings.");
 
 /** `navigator.serviceWorker.ready` would wait for ever, unless the worker's scope includes the page. */
-async function register(script: string | URL): Promise<ServiceWorkerRegistration> {
+async function register(script: string): Promise<ServiceWorkerRegistration> {
   const failure = (cause?: unknown) =>
-    new ConclaveError("module-unavailable", `the service worker ${String(script)} does not start`, { cause });
+    new ConclaveError("module-unavailable", `the service worker ${script} does not start`, { cause });
   const registration = await navigator.serviceWorker.register(script, { type: "module" }).catch((thrown: unknown) => {
     throw failure(thrown);
   });
@@ -96,13 +97,14 @@ export function useNotifications(serviceWorker: string | URL, options: Notificat
     setLast({ endpoint: open, status: "on" });
   }
 
-  async function renew(open: Endpoint): Promise<void> {
+  const script = String(serviceWorker);
+  const renew = useStableCallback(async (open: Endpoint) => {
     // Subscribing would ask for the permission, without a click.
     if (Notification.permission !== "granted") throw notAllowed();
-    const registration = await register(serviceWorker);
+    const registration = await register(script);
     // A sign-out may have turned them off meanwhile.
     if (open.state.push) await subscribe(open, registration);
-  }
+  });
 
   // Since the last visit, a new build may have renamed the script, or the person may have withdrawn the permission.
   useEffect(() => {
@@ -115,7 +117,7 @@ export function useNotifications(serviceWorker: string | URL, options: Notificat
       else setLast({ endpoint: available, status: "off", error });
     });
     return undefined;
-  }, [available, String(serviceWorker), title, page, invitations]);
+  }, [available, renew, script, title, page, invitations]);
 
   return {
     status: available === undefined ? "unavailable" : (attempt?.status ?? (available.state.push ? "on" : "off")),
@@ -124,7 +126,7 @@ export function useNotifications(serviceWorker: string | URL, options: Notificat
       if (endpoint === undefined) throw connection.error ?? new ConclaveError("closed", "the endpoint is not open");
       if (available === undefined) throw new ConclaveError("unimplemented", "this browser has no Web Push here");
       if ((await Notification.requestPermission()) !== "granted") throw notAllowed();
-      await subscribe(available, await register(serviceWorker));
+      await subscribe(available, await register(script));
     },
     async disable() {
       const open = await session.whenOpen();
