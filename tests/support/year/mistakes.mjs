@@ -209,7 +209,7 @@ export const MISTAKES = {
     seed: 1,
   },
   "all-conversations-share-one-limit": {
-    file: "web-client/ts/conversations/composer.ts",
+    file: "web-client/ts/conversations/send_post.ts",
     right: "signal?.throwIfAborted();",
     wrong:
       'if (endpoint.state.posts.length >= endpoint.limits.unfinishedPosts) throw new ConclaveError("certification-unavailable", "too many posts", { retryable: true });',

@@ -9,7 +9,7 @@ import { ConclaveError } from "../rules/errors.js";
 import type { Address, AgentAddress, Content, GroupAddress, Invitation, SentPost } from "../rules/types.js";
 import { bindMembers } from "../rules/util/proxy.js";
 import { LiveValue } from "./live.js";
-import { Composer } from "./composer.js";
+import { Composer } from "./send_post.js";
 import { Roster } from "./roster.js";
 import { addressesOf, isGroup } from "./rules/address.js";
 import { waitOf } from "./rules/awaited.js";

@@ -53,7 +53,7 @@ import type { KeyedPost, StoreInspection } from "../wasm/results.js";
 import { SelectedStore, type StoreOptions } from "./opening/store.js";
 import { watchForWaking } from "./opening/waking.js";
 import { checkOptions } from "./options.js";
-import { PendingSends } from "./pending_sends.js";
+import { PendingSends } from "./posts/pending_sends.js";
 import { deploymentClock } from "./posts/clock.js";
 import { type InboxOptions, readInbox } from "./posts/inbox.js";
 import { Messages, type MessagesOptions } from "./posts/messages.js";

@@ -27,7 +27,7 @@ import { isCurrent, migrateValues, readValuesVersion, refusalOf } from "./values
 import { OpenedReports } from "./opened_reports.js";
 import { PushReconciler } from "./push/reconciler.js";
 import type { Target } from "./push/rules/recipient_state.js";
-import { Sends } from "./sends.js";
+import { Sends } from "./send_gate.js";
 import { untilSettled } from "./settled.js";
 import { sweep } from "./sweep.js";
 import { fetchTimestamp } from "./timestamp.js";

@@ -2,7 +2,7 @@
  * Closing must not lose a post, but the engine knows a post only once it is stored. Before that, the code that sends it may still be
  * signing it or looking up a device. So that code lists such work here, and `settled`, `close` and a sign-out wait for it first.
  */
-import { settlementOf } from "../rules/util/settlement.js";
+import { settlementOf } from "../../rules/util/settlement.js";
 
 /** @internal */
 export class PendingSends {
