@@ -33,6 +33,34 @@ describe("files", () => {
     await page.close();
   });
 
+  test("the browser asks before it leaves a page whose post is not stored, and no longer once it is", async () => {
+    const away = await program("away");
+    await away.close();
+    const [page] = await tabs(1, "leaver");
+    const upload = Promise.withResolvers();
+    await page.route("**/files/*", upload.resolve);
+    await page.evaluate(async (to) => {
+      const { conversation } = await import("/client/app.js");
+      window.sent = conversation(window.endpoint, to).send("the order", { files: [new Blob(["%PDF"])] });
+      // This call still waits for the absent member when its post is stored.
+      window.endpoint.send(to, "hello").catch(() => undefined);
+    }, away.address);
+    const route = await upload.promise;
+    await page.waitForFunction(() => window.endpoint.state.posts.length === 1);
+    // A browser asks only if the person has used the page.
+    await page.mouse.click(1, 1);
+    const question = page.waitForEvent("dialog");
+    await page.evaluate(() => void setTimeout(() => location.reload()));
+    await (await question).dismiss();
+
+    await route.continue();
+    await page.evaluate(() => window.sent);
+    const questions = [];
+    page.on("dialog", (dialog) => questions.push(dialog.accept()));
+    await page.reload();
+    assert.equal(questions.length, 0);
+  });
+
   test("a second tab attaches to another origin with progress, and every tab has the file until the store is reset", async () => {
     const url = suite.deployment.url.replace("127.0.0.1", "localhost");
     const [owner, other] = await tabs(2, "sender", { url });

@@ -51,8 +51,8 @@ const filesAboveWith = (pattern) => [
   ),
 ];
 
-test("above the endpoint, only the `PostWriter` sends, so `settled` and a sign-out overlook no sender", () => {
-  assert.deepEqual(filesAboveWith(/endpoint\.(send|sendOnce)\(/), ["web-client/ts/endpoint/posts/writer.ts"]);
+test("every sender above the endpoint lists its work in `PendingSends`, so `settled` and a sign-out overlook none", () => {
+  assert.deepEqual(filesAboveWith(/endpoint\.(send|sendOnce)\(/), filesAboveWith(/pendingSends\.prepare\(/));
 });
 
 test("above the endpoint, only the `PostReader` reads the inbox", () => {

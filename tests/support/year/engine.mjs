@@ -334,7 +334,8 @@ export const OPERATIONS = {
   // Its conversations are always loaded.
   load: () => undefined,
   clockOffset: () => 0,
-  // Every sender of the year uses the `PostWriter`, for which a sign-out has waited by then.
+  // A sign-out has waited for its own tab's sends by then. The year does not simulate the wait for other tabs.
+  announceSends: () => undefined,
   holdSends: () => undefined,
   drain: () => undefined,
 };

@@ -31,8 +31,6 @@ export class Page {
   /** The list, once the user has looked at it, and `since` when. */
   list;
   #world;
-  /** The side of each send that has not settled, by the name of its post. */
-  #sending = new Map();
   #endpoint;
 
   /** `label` names the author of its posts. */
@@ -104,12 +102,7 @@ export class Page {
       ...(world.time.draw(4) === 0 ? [DATA] : []),
     ];
     const facts = { side, isFirst: side.phase !== "stored" };
-    // A view sends one post at a time, and each first post has its own wait for the deployment.
-    this.#sending.set(name, side);
-    const queued = [...this.#sending.values()].filter((other) => other === side).length;
-    const extraMs = facts.isFirst ? queued * FIRST_POST_MS : 0;
-    const { value } = await this.#call(name, facts, () => view.send(content), extraMs);
-    this.#sending.delete(name);
+    const { value } = await this.#call(name, facts, () => view.send(content), facts.isFirst ? FIRST_POST_MS : 0);
     if (value !== undefined) world.posts.push({ name, side, hash: value.hash, at: world.time.now });
   }
 

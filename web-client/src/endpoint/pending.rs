@@ -57,6 +57,10 @@ pub(super) struct Pending {
 }
 
 impl Pending {
+    pub(super) fn has_unstored_send(&self) -> bool {
+        self.sends.values().any(|send| !send.is_bound)
+    }
+
     /// Fails every waiting call because the endpoint has ended. `failure` is the reason, if there was one.
     pub(super) fn fail_all(self, failure: Option<&Failure>) {
         for send in self.sends.into_values() {

@@ -47,9 +47,13 @@ impl Handle {
         Ok(quiet_ms.filter(|_| !is_looking_up).map(|ms| ms as f64))
     }
 
-    /// Whether closing now would leave something unsent.
+    /// Whether closing now would leave something unsent, or a send without its stored post.
     pub async fn has_unsent(&self) -> Result<bool, Failure> {
-        self.with_driver(|driver| driver.engine.has_unsent()).await
+        if self.is_looking_up() {
+            return Ok(true);
+        }
+        self.with_driver(|driver| driver.pending.has_unstored_send() || driver.engine.has_unsent())
+            .await
     }
 
     /// Queues a nudge in each conversation that waits for a member.

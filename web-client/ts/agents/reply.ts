@@ -7,7 +7,6 @@ import { withContext } from "../rules/content/context.js";
 import { readContext } from "../rules/content/read.js";
 import { ConclaveError, hasCode } from "../rules/errors.js";
 import type { Content, Message } from "../rules/types.js";
-import type { PostWriter } from "../endpoint/posts/writer.js";
 
 /** The reply to a message, or nothing. */
 export type Reply = string | Content | undefined | void;
@@ -23,22 +22,21 @@ interface Attempt {
 
 export class Replier {
   readonly #endpoint: Endpoint;
-  readonly #writer: PostWriter;
   readonly #message: Message;
   /** Plain JavaScript can return anything as a reply. It is `undefined` if there is none, or once it has been dropped. */
   #reply: unknown;
 
-  constructor(endpoint: Endpoint, writer: PostWriter, message: Message, reply: unknown) {
+  constructor(endpoint: Endpoint, message: Message, reply: unknown) {
     this.#endpoint = endpoint;
-    this.#writer = writer;
     this.#message = message;
     this.#reply = reply;
   }
 
   /** Safe to repeat. It throws if a later attempt may succeed. */
   async send(attempt: Attempt): Promise<void> {
+    if (this.#reply === undefined) return;
     try {
-      if (this.#reply !== undefined) await this.#writer.track(this.#store(checked(this.#reply), attempt));
+      await this.#endpoint.pendingSends.prepare(() => this.#store(checked(this.#reply), attempt));
     } catch (error) {
       if (!hasCode(error, "content-invalid", "blocked", "forgotten")) throw error;
       this.#reply = undefined;
@@ -53,7 +51,10 @@ export class Replier {
     const hasContext = typeof reply !== "string" && readContext(reply) !== undefined;
     const at = await endpoint.checkedNow();
     const content = hasContext ? reply : withContext(reply, { at, after: hash, replyTo: hash });
-    await this.#writer.writeOnce(address, hash, content, signal);
+    await endpoint.sendOnce(address, hash, content, { until: "stored", signal }).catch((thrown: unknown) => {
+      // Expected: another tab has replied first, and has written another time into its post.
+      if (!hasCode(thrown, "idempotency-conflict")) throw thrown;
+    });
     onStored(content);
   }
 }

@@ -15,7 +15,6 @@ import type { AgentAddress, Content, Delivery, UserAddress } from "../rules/type
 import { userKey } from "../rules/users/principal.js";
 import { abortable, linkedController } from "../rules/util/abort.js";
 import type { PostReader } from "../endpoint/posts/reader.js";
-import type { PostWriter } from "../endpoint/posts/writer.js";
 import { userOfKey } from "../users/directory.js";
 import type { Judge } from "../users/judge.js";
 import { Replier } from "./reply.js";
@@ -39,7 +38,6 @@ interface ServerParts {
   readonly endpoint: Endpoint;
   readonly judge: Judge;
   readonly reader: PostReader;
-  readonly writer: PostWriter;
 }
 
 /** The internal options that only an `AgentObject` sets. */
@@ -76,7 +74,6 @@ export class Server {
   readonly #endpoint: Endpoint;
   readonly #judge: Judge;
   readonly #reader: PostReader;
-  readonly #writer: PostWriter;
   /** The conversations in which a reply waits, because they have too many uncertified posts. */
   readonly #full = new Set<string>();
   readonly #handler: MessageHandler;
@@ -87,15 +84,10 @@ export class Server {
   readonly #running = new Set<Promise<void>>();
   #cancelRetry = (): void => undefined;
 
-  constructor(
-    { endpoint, judge, reader, writer }: ServerParts,
-    handler: MessageHandler,
-    options: ServeOptions & Hosting,
-  ) {
+  constructor({ endpoint, judge, reader }: ServerParts, handler: MessageHandler, options: ServeOptions & Hosting) {
     this.#endpoint = endpoint;
     this.#judge = judge;
     this.#reader = reader;
-    this.#writer = writer;
     this.#handler = handler;
     this.#options = options;
     this.#scheduler = new FairScheduler(options.concurrency ?? 1, options.firstRetryMs ?? FIRST_RETRY_MS);
@@ -230,7 +222,7 @@ export class Server {
 
     endpoint.log.debug("handler called", { conversation: message.address, post: work.post });
     const reply = await this.#withTimeout(async (signal) => this.#handler(message, { id, from, standing, signal }));
-    return end(work, { acknowledge, replier: new Replier(endpoint, this.#writer, message, reply) });
+    return end(work, { acknowledge, replier: new Replier(endpoint, message, reply) });
   }
 
   /** A handler may never return, so this rejects at the deadline even if `handle` ignores its signal. */

@@ -12,7 +12,6 @@ import { People } from "../conversations/people.js";
 import { Unread } from "../conversations/unread.js";
 import { Views } from "../conversations/views.js";
 import { PostReader } from "../endpoint/posts/reader.js";
-import { PostWriter } from "../endpoint/posts/writer.js";
 import { Directory } from "../users/directory.js";
 import { Judge } from "../users/judge.js";
 
@@ -22,7 +21,6 @@ export interface ClientParts {
   readonly directory: Directory;
   readonly judge: Judge;
   readonly reader: PostReader;
-  readonly writer: PostWriter;
   readonly views: Views;
 }
 
@@ -45,7 +43,6 @@ function startParts(endpoint: Endpoint): ClientParts {
   const closing = new AbortController();
   const closed = closing.signal;
   const reader = new PostReader(endpoint);
-  const writer = new PostWriter(endpoint);
   const directory = new Directory(endpoint, closed);
   const judge = new Judge(endpoint, directory);
 
@@ -54,10 +51,10 @@ function startParts(endpoint: Endpoint): ClientParts {
   const histories = new Histories(endpoint);
   const people = new People(endpoint, directory, judge, changes);
   const unread = new Unread(endpoint, reader, changes);
-  const views = new Views({ endpoint, directory, writer, changes, catalog, histories, people, unread, closed });
+  const views = new Views({ endpoint, directory, changes, catalog, histories, people, unread, closed });
 
   void endpoint.closed.then(() => closing.abort());
   people.start();
   views.start();
-  return { endpoint, directory, judge, reader, writer, views };
+  return { endpoint, directory, judge, reader, views };
 }

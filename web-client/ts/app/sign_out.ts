@@ -3,9 +3,8 @@
  * then is lost. The sign-out therefore waits here first.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
-import { ConclaveError } from "../rules/errors.js";
 import type { Address, AgentAddress } from "../rules/types.js";
-import { abortable } from "../rules/util/abort.js";
+import { notLeft, withUnsentPosts } from "../rules/unsent.js";
 import { findEnding } from "../conversations/roster.js";
 import { membersOf } from "../conversations/rules/address.js";
 import type { Member } from "../conversations/rules/membership.js";
@@ -31,12 +30,12 @@ export class SignOut {
    * @throws `delivery-pending` if one of its two waits takes 10 seconds, the error of `retire`, or the signal's reason.
    */
   async run(retire: () => Promise<void>, signal: AbortSignal | undefined): Promise<void> {
-    const { pendingSends, userRegistry } = this.#endpoint;
-    // This tab's work may still have to send, so the hold comes after it.
-    await this.#untilLeft((late) => abortable(pendingSends.drained(), late), signal);
+    const { pendingSends } = this.#endpoint;
+    // The first wait refuses no send, so a sign-out that fails there has disturbed nothing.
+    await this.#untilLeft((late) => pendingSends.untilEmpty(late), signal);
     const hold = new AbortController();
     try {
-      await this.#untilLeft((late) => userRegistry.stopSending(hold.signal, late), signal);
+      await this.#untilLeft((late) => pendingSends.stopInAllTabs(hold.signal, late), signal);
       await retire();
     } catch (thrown) {
       hold.abort();
@@ -48,15 +47,12 @@ export class SignOut {
   async #untilLeft(stored: (signal: AbortSignal) => Promise<void>, outer: AbortSignal | undefined): Promise<void> {
     const endpoint = this.#endpoint;
     const ended = new Set<Address>();
-    const unsent = () => endpoint.state.posts.find(({ stage, address }) => stage === "recorded" && !ended.has(address));
-    const late = () => {
-      const message = `a post to ${unsent()?.address ?? "somebody"} has not left this device yet`;
-      return new ConclaveError("delivery-pending", message, { retryable: true });
-    };
+    const unsent = () => withUnsentPosts(endpoint.state).filter((address) => !ended.has(address));
+    const late = () => notLeft(unsent());
     await endpoint.clock.withDeadline({ ms: WAIT_MS, late }, outer, async (signal) => {
       await stored(signal);
-      for (let post = unsent(); post !== undefined; post = unsent()) {
-        if (await this.#hasEnded(post.address)) ended.add(post.address);
+      for (let [address] = unsent(); address !== undefined; [address] = unsent()) {
+        if (await this.#hasEnded(address)) ended.add(address);
         else await endpoint.clock.sleepOrThrow(POLL_MS, signal);
       }
     });

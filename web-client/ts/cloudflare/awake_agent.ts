@@ -260,7 +260,7 @@ export class AwakeAgent {
   async #quiet({ endpoint, webhook }: Opened, signal: AbortSignal): Promise<boolean> {
     await sleepOrThrow(this.#isWorking() ? QUIET_MS : this.#lastActiveAt + QUIET_MS - Date.now(), signal);
     if (!this.#isIdle()) return false;
-    await endpoint.settled({ quietMs: QUIET_MS, signal });
+    await endpoint.untilQuiet({ quietMs: QUIET_MS, signal });
     if (!this.#isIdle()) return false;
     // Waits until every topic that is read has its subscription.
     await endpoint.enablePush(webhook).catch((thrown: unknown) => {

@@ -2,6 +2,7 @@
  * A "yes" is evidence only if it says what its author had seen. So this file adds a *context* to what a person sends: the time, and the
  * last post that she was shown. It then writes the post to the engine's outbox, which survives a crash.
  */
+import type { Endpoint } from "../endpoint/endpoint.js";
 import { withContext } from "../rules/content/context.js";
 import { parseContent } from "../rules/content/parse.js";
 import { readContext } from "../rules/content/read.js";
@@ -13,7 +14,6 @@ import { optionCheck } from "../rules/util/options.js";
 import type { Roster } from "./roster.js";
 import { afterOf } from "./rules/rows.js";
 import type { Row } from "./rules/types.js";
-import type { Services } from "./services.js";
 import type { ConversationSendOptions } from "./types.js";
 
 const checkOptions = /* @__PURE__ */ optionCheck<ConversationSendOptions>({
@@ -32,25 +32,23 @@ function bodyOf(content: string | Content, hasFiles: boolean): Content {
   throw new ConclaveError("content-invalid", "the post has neither a part nor a file");
 }
 
-export class Composer {
-  readonly #services: Services;
-  readonly #address: Address;
-  readonly #roster: Roster;
+/** What a send needs of its view. */
+interface Sender {
+  readonly endpoint: Endpoint;
+  readonly address: Address;
+  readonly roster: Roster;
+  /** The rows that count as shown, unless the options have others. */
+  readonly lastShown: readonly Row[];
+}
 
-  constructor(services: Services, address: Address, roster: Roster) {
-    this.#services = services;
-    this.#address = address;
-    this.#roster = roster;
-  }
-
-  /** `lastShown` are the rows that count as shown, unless the options have others. */
-  async send(
-    content: string | Content,
-    options: ConversationSendOptions,
-    lastShown: readonly Row[],
-  ): Promise<SentPost> {
+/** See `ConversationActions.send`. */
+export function sendPost(
+  { endpoint, address, roster, lastShown }: Sender,
+  content: string | Content,
+  options: ConversationSendOptions,
+): Promise<SentPost> {
+  return endpoint.pendingSends.prepare(async (waitForTurn) => {
     checkOptions(options);
-    const { endpoint, writer, unsent } = this.#services;
     const { shown = lastShown, replyTo, signal, onProgress } = options;
     if (isBlob(options.files)) throw invalidOptions("`files` is a list, such as `[file]`");
     if (!Array.isArray(shown)) throw invalidOptions("`shown` is a list of rows");
@@ -59,16 +57,15 @@ export class Composer {
     const after = afterOf(shown, endpoint.address);
     // Only this post waits for its files. Without files nothing is awaited, so posts keep the order of their calls.
     if (files.length > 0) {
-      await abortable(this.#roster.checkPosting(), signal);
+      await abortable(roster.checkPosting(), signal);
       body.push(...(await Promise.all(files.map((file) => endpoint.attach(file, { signal, onProgress })))));
     }
-    const stored = unsent.run(this.#address, async () => {
-      await abortable(this.#roster.checkPosting(), signal);
-      const at = await endpoint.checkedNow();
-      signal?.throwIfAborted();
-      const post = withContext(body, { at, after, ...(replyTo && { replyTo: replyTo.hash }) });
-      return writer.write(this.#address, post);
-    });
-    return writer.track(stored);
-  }
+    await waitForTurn(address, signal);
+    await abortable(roster.checkPosting(), signal);
+    const at = await endpoint.checkedNow();
+    signal?.throwIfAborted();
+    const post = withContext(body, { at, after, ...(replyTo && { replyTo: replyTo.hash }) });
+    // Without the signal: if the call rejected and the post were still stored, the person would send it twice.
+    return endpoint.send(address, post, { until: "stored" });
+  });
 }

@@ -1,11 +1,7 @@
 /**
- * A page may show many conversations, each through a *view*, and each view would otherwise repeat the same reads. They share these caches
- * and queues.
+ * A page may show many conversations, each through a *view*, and each view would otherwise repeat the same reads. They share these caches.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
-import type { Address } from "../rules/types.js";
-import type { KeyedQueue } from "../rules/util/keyed_queue.js";
-import type { PostWriter } from "../endpoint/posts/writer.js";
 import type { Directory } from "../users/directory.js";
 import type { Catalog } from "./catalog.js";
 import type { Changes } from "./changes.js";
@@ -17,7 +13,6 @@ export interface Services {
   readonly endpoint: Endpoint;
   /** Each user's devices. */
   readonly directory: Directory;
-  readonly writer: PostWriter;
   /** Tells the views which conversations to read again. */
   readonly changes: Changes;
   /** The endpoint's conversations, invitations and blocks. */
@@ -27,8 +22,6 @@ export interface Services {
   /** Whose device each member is, and its state. */
   readonly people: People;
   readonly unread: Unread;
-  /** The posts that are not stored yet, in the order of their calls. */
-  readonly unsent: KeyedQueue<Address>;
   /** Aborts when the endpoint has ended. */
   readonly closed: AbortSignal;
 }

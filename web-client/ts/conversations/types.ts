@@ -33,7 +33,8 @@ export interface ConversationActions {
    * Let the view load first. Until then no row counts as shown, and an export marks the post as written before the earlier ones.
    *
    * Among users, it first waits up to three seconds for the view's lookup of the members, which is repeated after a minute.
-   * A post with files is stored when they are uploaded. Until then it has no row, and a reload loses it. Later posts do not wait for it.
+   * A post with files is stored when they are uploaded. Until then it has no row, and later posts do not wait for it.
+   * A reload loses a post that is not stored, so the browser asks the person first.
    *
    * In a script, call `Endpoint.settled` before you close the endpoint, so that the posts have left.
    *

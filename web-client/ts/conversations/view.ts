@@ -1,6 +1,6 @@
 /**
  * A page needs one object for a conversation, with all that it shows and does. This is that view model: an observable snapshot, paging, and
- * actions such as `send` and `markRead`. It reads through a `Timeline`, and writes through a `Composer`. `types.ts` documents the methods.
+ * actions such as `send` and `markRead`. It reads through a `Timeline`, and writes through `sendPost`. `types.ts` documents the methods.
  * Start at `#read`.
  */
 import type { ExportedHistory, ExportOptions } from "../endpoint/history/ending.js";
@@ -9,7 +9,7 @@ import { ConclaveError } from "../rules/errors.js";
 import type { Address, AgentAddress, Content, GroupAddress, Invitation, SentPost } from "../rules/types.js";
 import { bindMembers } from "../rules/util/proxy.js";
 import { LiveValue } from "./live.js";
-import { Composer } from "./send_post.js";
+import { sendPost } from "./send_post.js";
 import { Roster } from "./roster.js";
 import { addressesOf, isGroup } from "./rules/address.js";
 import { waitOf } from "./rules/awaited.js";
@@ -34,7 +34,6 @@ export class View implements ConversationView {
   readonly #services: Services;
   readonly #timeline: Timeline;
   readonly #roster: Roster;
-  readonly #composer: Composer;
   readonly #live: LiveValue<ConversationSnapshot>;
   /** How the next read moves the window, which is the loaded range of the history. */
   #move: Move = "stay";
@@ -60,7 +59,6 @@ export class View implements ConversationView {
     this.#services = services;
     this.#timeline = new Timeline(services, address, endpoint.limits.rowsPerPage);
     this.#roster = new Roster(services, written);
-    this.#composer = new Composer(services, address, this.#roster);
     this.#live = new LiveValue(endpoint, {
       initial: LOADING,
       read: () => this.#read(),
@@ -93,7 +91,9 @@ export class View implements ConversationView {
   }
 
   async send(content: string | Content, options: ConversationSendOptions = {}): Promise<SentPost> {
-    const post = await this.#composer.send(content, options, this.#shown);
+    const { endpoint } = this.#services;
+    const sender = { endpoint, address: this.address, roster: this.#roster, lastShown: this.#shown };
+    const post = await sendPost(sender, content, options);
     if (this.#reading?.hasNewer) await this.#load("newest");
     return post;
   }

@@ -5,7 +5,6 @@
  */
 import type { EndpointEvent } from "../rules/events.js";
 import type { Address, AgentAddress } from "../rules/types.js";
-import { KeyedQueue } from "../rules/util/keyed_queue.js";
 import { type Live, LiveValue } from "./live.js";
 import { type Affected, ALL, only } from "./changes.js";
 import { Lines } from "./lines.js";
@@ -48,8 +47,8 @@ export class Views {
   /** The least recently used first. */
   readonly #views = new Map<Address, View>();
 
-  constructor(parts: Omit<Services, "unsent">) {
-    this.#services = { ...parts, unsent: new KeyedQueue() };
+  constructor(services: Services) {
+    this.#services = services;
     this.#lines = new Lines(this.#services);
   }
 

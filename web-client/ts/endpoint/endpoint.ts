@@ -32,7 +32,7 @@ import type {
   SentPost,
   UserAddress,
 } from "../rules/types.js";
-import { abortable } from "../rules/util/abort.js";
+import { notLeft, withUnsentPosts } from "../rules/unsent.js";
 import type { AsyncReader } from "../rules/util/async_reader.js";
 import { bindMembers } from "../rules/util/proxy.js";
 import { latestKey, seenKey } from "../rules/view_keys.js";
@@ -58,7 +58,7 @@ import { deploymentClock } from "./posts/clock.js";
 import { type InboxOptions, readInbox } from "./posts/inbox.js";
 import { Messages, type MessagesOptions } from "./posts/messages.js";
 import { findSent, send, sendOnce } from "./posts/sending.js";
-import { settled, type SettledOptions } from "./posts/settled.js";
+import { type SettledOptions, untilQuiet } from "./posts/settled.js";
 import { BrowserSubscription, withPushLock } from "./push/browser_subscription.js";
 import { servePushInPage } from "./push/in_page.js";
 import { type BrowserTarget, enablePush, type PushOptions, type WebhookTarget } from "./push/targets.js";
@@ -141,7 +141,7 @@ export class Endpoint {
   /** @internal */
   readonly userRegistry: UserRegistry;
   /** @internal */
-  readonly pendingSends = new PendingSends();
+  readonly pendingSends: PendingSends;
   /**
    * `undefined` unless the endpoint loads its conversations lazily, as in a Durable Object.
    *
@@ -174,6 +174,8 @@ export class Endpoint {
     this.#events = new Events(client, this.address, host.lazy !== undefined);
     ({ now: this.now, checkedNow: this.checkedNow } = deploymentClock(client, this.#events));
     this.userRegistry = new UserRegistry(client, connection, this.address, settings.asksAboutNewDevices === true);
+    this.pendingSends = new PendingSends(client, { canSignOut: this.user !== undefined });
+    this.#events.listen((event) => event.kind === "post" && this.pendingSends.onStored(event.postId));
     this.conversationCache = host.lazy && new ConversationCache(client);
     this.#client = client;
     this.#files = new Files(host, settings.store, client, connection);
@@ -272,7 +274,7 @@ export class Endpoint {
     options: SendOptions = {},
   ): Promise<SentPost> {
     checkOptions.send(options);
-    return send(this.#client, to, content, options);
+    return send(this.#client, this.pendingSends, to, content, options);
   }
 
   /**
@@ -288,7 +290,7 @@ export class Endpoint {
     options: SendOptions = {},
   ): Promise<SentPost> {
     checkOptions.send(options);
-    return sendOnce(this.#client, to, key, content, options);
+    return sendOnce(this.#client, this.pendingSends, to, key, content, options);
   }
 
   /**
@@ -633,7 +635,7 @@ export class Endpoint {
   /**
    * Resolves when this agent may leave: every topic is read to its end, nothing waits to be sent, and no envelope came for `quietMs`.
    * `state.posts` then has every post that the others have sent. It does not wait for absent members, so posts may be uncertified.
-   * In a conversation that is recovering, they are still `recorded`.
+   * It waits for the uploads of this tab's views, but not for another tab's, or for your own call of `attach`.
    *
    * It waits for as long as the deployment cannot be reached, so pass a signal. Strangers can delay it by at most 10 seconds.
    *
@@ -644,12 +646,21 @@ export class Endpoint {
    * await alice.close(); // Bob reads the post at his next visit
    * ```
    *
-   * @throws {@link ConclaveError} for an invalid option or if the endpoint closes, or the signal's reason.
+   * @throws {@link ConclaveError} `delivery-pending` if all else is done, but a stored post cannot leave: for example, a new group or a
+   * recovery waits for a member. It has the stage `recorded` in `state.posts`, and can leave only while this agent is open.
+   * Also for an invalid option or if the endpoint closes, or the signal's reason.
    */
   async settled(options: SettledOptions = {}): Promise<void> {
     checkOptions.settled(options);
-    await abortable(this.pendingSends.drained(), options.signal);
-    return settled(this.#client, options);
+    await this.untilQuiet(options);
+    const { state } = this;
+    const unsent = withUnsentPosts(state);
+    if (unsent.length > 0 && !state.connection.isRetired) throw notLeft(unsent);
+  }
+
+  /** @internal Like `settled`, for a caller that will be woken again, and so may leave a stored post behind. */
+  untilQuiet(options: SettledOptions): Promise<void> {
+    return untilQuiet(this.#client, this.pendingSends, options);
   }
 
   /**
@@ -698,20 +709,20 @@ export class Endpoint {
   /**
    * Disconnects and releases the store. Recorded posts are kept, and resume when the agent is opened again.
    *
-   * Outside a browser, an open endpoint keeps the process alive, and closing first sends the posts that have not left, for up
-   * to 3 seconds. An endpoint that has only just opened connects for that.
+   * It first waits up to 3 seconds until this tab's sends are stored; a slower one rejects. Outside a browser, an open endpoint keeps the
+   * process alive, and closing also sends the stored posts in that time. An endpoint that has only just opened connects for that.
    */
   async close(): Promise<void> {
     // A script closes as soon as its post is certified here. The other members may still lack its vote.
-    if (this.#host !== browser && !this.#client.isReadOnly)
-      await this.#drain(AbortSignal.timeout(DRAIN_MS)).catch(this.log.onFailure("sending before closing"));
+    const publishes = this.#host !== browser && !this.#client.isReadOnly;
+    const drain = async (signal: AbortSignal): Promise<void> => {
+      await this.pendingSends.untilEmpty(signal);
+      // If another process runs the engine, it goes on sending after this one has closed.
+      if (publishes && this.state.role === "owner") await this.#client.call("drain", [true], signal);
+    };
+    if (publishes || !this.pendingSends.isEmpty)
+      await drain(AbortSignal.timeout(DRAIN_MS)).catch(this.log.onFailure("sending before closing"));
     await this.#client.close();
-  }
-
-  async #drain(signal: AbortSignal): Promise<void> {
-    await abortable(this.pendingSends.drained(), signal);
-    // The owner is the tab or process that runs the engine. If that is another one, it goes on sending after this one has closed.
-    if (this.state.role === "owner") await this.#client.call("drain", [true], signal);
   }
 
   /** Closes the endpoint at the end of an `await using` block. */

@@ -106,16 +106,6 @@ export class UserRegistry {
     return listed === (await this.#client.call("card", []));
   }
 
-  /**
-   * Prepares this device's retirement: until `hold` aborts, every send of every tab is refused. Resolves when the engine has stored the
-   * earlier ones, and has published all that it can.
-   */
-  async stopSending(hold: AbortSignal, signal: AbortSignal): Promise<void> {
-    // Expected: the reason of `hold`, or the end of the endpoint, which the next call reports too.
-    this.#client.call("holdSends", [], hold).catch(() => undefined);
-    await this.#client.call("drain", [false], signal);
-  }
-
   /** Ends a device of this endpoint's user. It can also throw the signal's reason. */
   async retire(agent: AgentAddress, signal: AbortSignal | undefined): Promise<void> {
     await callOnce(this.#connection, RETIRE_DEVICE, { agentName: agentNameOf(agent) }, { signal }).catch(

@@ -42,7 +42,7 @@ export async function visit(
   try {
     const signal = AbortSignal.timeout(PHASE_MS);
     const fetchAndShow = async (quiet: { quietMs?: number }): Promise<void> => {
-      await endpoint.settled({ ...quiet, signal }).catch((thrown: unknown) => {
+      await endpoint.untilQuiet({ ...quiet, signal }).catch((thrown: unknown) => {
         if (!signal.aborted) throw thrown;
       });
       await unseenPosts(partsOf(endpoint), (unseen) => tray.update(unseen, describe));

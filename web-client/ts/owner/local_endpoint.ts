@@ -7,6 +7,7 @@ import { settlementOf } from "../rules/util/settlement.js";
 import type { Handle } from "../conclave_web_client.js";
 import { fromCore } from "../wasm/core_errors.js";
 import { ConclaveError, hasCode } from "../rules/errors.js";
+import type { SentPost } from "../rules/types.js";
 import type { Host } from "../hosts/host.js";
 import { loadStoreCore } from "../hosts/store_core.js";
 import { sleep } from "../time/timer.js";
@@ -27,7 +28,7 @@ import { isCurrent, migrateValues, readValuesVersion, refusalOf } from "./values
 import { OpenedReports } from "./opened_reports.js";
 import { PushReconciler } from "./push/reconciler.js";
 import type { Target } from "./push/rules/recipient_state.js";
-import { Sends } from "./send_gate.js";
+import { SendGate } from "./send_gate.js";
 import { untilSettled } from "./settled.js";
 import { sweep } from "./sweep.js";
 import { fetchTimestamp } from "./timestamp.js";
@@ -44,11 +45,13 @@ interface Context {
   readonly connection: Connection;
   readonly transport: CoreTransport;
   readonly push: PushReconciler;
-  readonly sends: Sends;
+  readonly gate: SendGate;
   readonly host: Host;
   readonly store: string;
   /** Aborts when the agent turns out to be a retired device. */
   readonly retired: AbortSignal;
+  /** Aborts when the endpoint has ended. */
+  readonly ended: AbortSignal;
   /** Aborts when the caller gives up. */
   readonly signal: AbortSignal | undefined;
 }
@@ -74,15 +77,10 @@ const choice = String as (value: unknown) => Parameters<Handle["choose"]>[0];
  * change to a name, an argument or a result, raise `PROTOCOL` in `tabs/protocol.ts`.
  */
 export const OPERATIONS = {
-  send: operation([String, String, String, flag], ({ sends, signal }, ...post) =>
-    sends.send([...post, undefined], signal),
-  ),
-  sendOnce: operation([String, String, String, flag, String], ({ sends, signal }, ...post) => sends.send(post, signal)),
-  // It has no answer, so that a tab repeats it to the next owner. It ends when the tab aborts it or is gone.
-  holdSends: operation([], async ({ sends, events, signal }): Promise<typeof OWNER_ENDED> => {
-    await sends.holdUntil(settlementOf(abortable(events.ended.promise, signal)));
-    return OWNER_ENDED;
-  }),
+  send: operation([String, String, String, flag], (context, ...post) => send(context, ...post, undefined)),
+  sendOnce: operation([String, String, String, flag, String], (context, ...post) => send(context, ...post)),
+  holdSends: operation([], (context) => keepOpen(context, (end) => context.gate.closeUntil(end))),
+  announceSends: operation([], (context) => keepOpen(context, (end) => context.gate.delayClosingUntil(end))),
   findSent: operation([String, String], ({ handle }, to, key) => handle.find_sent(to, key)),
   // Reads an unacknowledged message for `Endpoint.inbox`, without taking it from the loop of `Endpoint.messages`.
   peek: operation([Number, flag], (context, from, waits) =>
@@ -219,22 +217,24 @@ export async function openLocalEndpoint(
   const push = new PushReconciler(handle, transport, events, host.lazy);
   const { retired } = transport;
   void whenAborted(retired).then(() => events.retired());
+  const ending = new AbortController();
+  const ended = ending.signal;
+  void events.ended.promise.then(() => ending.abort());
   if (principalId !== undefined) {
-    const reporting = linkedController(retired);
-    void events.ended.promise.then(() => reporting.abort());
-    const reports = new OpenedReports(transport.connection, reporting.signal);
+    const reports = new OpenedReports(transport.connection, linkedController(retired, ended).signal);
     transport.onNewInstance = () => reports.reportAgain();
   }
   const endpoint = new LocalEndpoint({
     handle,
     events,
     push,
-    sends: new Sends(handle, retired),
+    gate: new SendGate(),
     transport,
     connection: transport.connection,
     host,
     store,
     retired,
+    ended,
   });
   await migrateValues(handle.database(), values, host.valuesQuota === undefined, signal).catch(
     async (thrown: unknown) => {
@@ -310,6 +310,29 @@ export class LocalEndpoint {
   }
 }
 
+/** Fails as soon as the agent is known to be retired, because no post can be certified after that. */
+async function send(
+  { handle, gate, retired, signal }: Context,
+  ...post: [to: string, contentJson: string, postId: string, untilStored: boolean, key: string | undefined]
+): Promise<SentPost> {
+  try {
+    retired.throwIfAborted();
+    gate.check();
+    return await abortable(handle.send(...post, signal), retired);
+  } catch (thrown) {
+    throw retired.aborted ? new ConclaveError("device-retired", "this device is retired") : thrown;
+  }
+}
+
+/** Runs a call that has no answer, so that its tab repeats it to the next owner. `end` resolves when the tab aborts it or is gone. */
+async function keepOpen(
+  { ended, signal }: Context,
+  run: (end: Promise<unknown>) => Promise<void>,
+): Promise<typeof OWNER_ENDED> {
+  await run(whenAborted(linkedController(signal, ended).signal));
+  return OWNER_ENDED;
+}
+
 /** The oldest unacknowledged deliveries from this sequence on. */
 function peekPage({ handle }: Context, from: number): RawDelivery[] {
   const page: RawDelivery[] = [];
@@ -339,10 +362,10 @@ async function awaitDelivery(
  * Resolves when the engine has sent everything, or when the agent is retired. Before a close, it also gives up while the endpoint is
  * offline, and makes the push subscriptions current.
  */
-async function drain({ handle, events, push, sends, retired, signal }: Context, isClosing: boolean): Promise<void> {
-  const state = () => events.live.state();
-  const givesUp = () => signal?.aborted || retired.aborted || (isClosing && state().connection.state === "offline");
-  while (!givesUp() && ((await sends.hasUnstored(state().posts)) || (await handle.has_unsent())))
+async function drain({ handle, events, push, gate, retired, signal }: Context, isClosing: boolean): Promise<void> {
+  const isOffline = () => events.live.state().connection.state === "offline";
+  const givesUp = () => signal?.aborted || retired.aborted || (isClosing && isOffline());
+  while (!givesUp() && ((!isClosing && gate.isWaitingForTab) || (await handle.has_unsent())))
     await sleep(DRAIN_POLL_MS);
   if (isClosing && !givesUp()) await push.flush();
 }

@@ -65,7 +65,7 @@ export type ErrorCode =
   /**
    * The post is stored, but the deployment is unreachable or the endpoint has ended. The post stays queued, also across
    * reloads, and is sent as soon as possible. Final: wait; sending again would create a second post. From
-   * `retireDevice`, the error is retryable.
+   * `settled` and `retireDevice`, it means that a post has not left, and is retryable.
    */
   | "delivery-pending"
   // Names and logins

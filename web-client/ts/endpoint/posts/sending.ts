@@ -9,29 +9,39 @@ import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { SendOptions, SentPost } from "../../rules/types.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import { encodeContent, LONE_SURROGATE } from "../../rules/content/encode.js";
+import type { PendingSends } from "./pending_sends.js";
 import type { KeyedPost } from "../../wasm/results.js";
 
 /** @internal */
 export async function send(
   client: EndpointClient,
+  pending: PendingSends,
   to: unknown,
   content: unknown,
   options: SendOptions,
 ): Promise<SentPost> {
   const post = postOf(to, content, options);
-  return logged(client.log, post, client.call("send", post, options.signal));
+  const [, , postId] = post;
+  const sent = pending.track(postId, () => client.call("send", post, options.signal));
+  return logged(client.log, post, sent);
 }
 
 /** @internal */
 export async function sendOnce(
   client: EndpointClient,
+  pending: PendingSends,
   to: unknown,
   key: unknown,
   content: unknown,
   options: SendOptions,
 ): Promise<SentPost> {
   const post = postOf(to, content, options);
-  return logged(client.log, post, client.call("sendOnce", [...post, keyOf(key)], options.signal));
+  const [address, json, postId, endsWhenStored] = post;
+  const call = (untilStored: boolean) =>
+    client.call("sendOnce", [address, json, postId, untilStored, keyOf(key)], options.signal);
+  // The key may have a post with another id, and then no event says that this send is stored. So it takes two calls.
+  const stored = pending.track(postId, () => call(true));
+  return logged(client.log, post, endsWhenStored ? stored : stored.then(() => call(false)));
 }
 
 /** @internal */

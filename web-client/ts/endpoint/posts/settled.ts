@@ -1,9 +1,10 @@
 /**
- * A short-lived program must know when it can stop without leaving work undone: `Endpoint.settled`. This checks the options. The tab or
- * process that runs the engine does the waiting, in `owner/settled.ts`, so the answer is the same everywhere.
+ * A short-lived program must know when it can stop without leaving work undone: `Endpoint.settled`. This waits for this tab's sends.
+ * The tab or process that runs the engine waits for the rest, in `owner/settled.ts`.
  */
 import { invalidOptions } from "../../rules/errors.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
+import type { PendingSends } from "./pending_sends.js";
 
 const QUIET_MS_DEFAULT = 1_000;
 
@@ -16,10 +17,15 @@ export interface SettledOptions {
 }
 
 /** @internal */
-export async function settled(
+export async function untilQuiet(
   client: EndpointClient,
+  pending: PendingSends,
   { quietMs = QUIET_MS_DEFAULT, signal }: SettledOptions,
 ): Promise<void> {
   if (!Number.isFinite(quietMs) || quietMs < 0) throw invalidOptions("`quietMs` is not a number of milliseconds");
-  await client.call("settled", [quietMs], signal);
+  // A send may begin during the quiet time.
+  do {
+    await pending.untilEmpty(signal);
+    await client.call("settled", [quietMs], signal);
+  } while (!pending.isEmpty);
 }

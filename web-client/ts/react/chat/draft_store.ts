@@ -13,7 +13,7 @@ export class DraftStore {
   readonly #listeners = new Set<() => void>();
   /** Cancels each post that is being sent. */
   readonly #sending = new Map<number, AbortController>();
-  /** The person takes an unsent post for sent, and it is only in this page's memory. */
+  /** The endpoint asks while a send runs. A post whose send has failed is only here, and the person may take it for sent. */
   readonly #askBeforeLeaving = (event: Event): void => void (this.#isInUse() && event.preventDefault());
   readonly #isInUse: () => boolean;
 
@@ -81,7 +81,8 @@ export class DraftStore {
 
   #set(draft: Draft): void {
     this.#draft = draft;
-    if (draft.unsent.length > 0) addEventListener("beforeunload", this.#askBeforeLeaving);
+    if (draft.unsent.some(({ state }) => state.kind === "failed"))
+      addEventListener("beforeunload", this.#askBeforeLeaving);
     else removeEventListener("beforeunload", this.#askBeforeLeaving);
     for (const listener of [...this.#listeners]) listener();
   }

@@ -1,0 +1,120 @@
+// What `settled`, `close` and a sign-out do about a post that has not left (decision 0088). Two endpoints of one user are two tabs.
+
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { conversation, retireDevice } from "../../target/client-package/dist/app.js";
+import { Endpoint } from "../../target/client-package/dist/node.js";
+import { verify } from "../../target/client-package/dist/verify.js";
+import { DELAYED } from "../support/deployment.mjs";
+import { Machine } from "../support/machine.mjs";
+import { SOON_MS, until } from "../support/until.mjs";
+import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
+
+const AT_ONCE = { quietMs: 0 };
+
+const machine = new Machine();
+before(() => machine.start({ ...WITH_USERS, CONCLAVE_FILES_ENABLED: "true" }, DELAYED));
+after(() => machine.stop());
+
+const open = (options) => Endpoint.open({ url: machine.url, store: ":memory:", ...options });
+const device = async (user, options) => open({ credential: await loginOf(user), ...options });
+const program = (name) => open({ name, credential: PROGRAM_KEY });
+const idOf = ({ agentId }) => Buffer.from(agentId.slice("agt_".length), "base64url");
+
+const untilRead = (reader, address, text) =>
+  until(`"${text}"`, async () => (await conversation(reader, address).load()).rows.some((row) => row.text === text));
+
+/** Opens a user's tab, and sends a post whose upload stays on its way until `release`. */
+async function uploading(user, to) {
+  const begun = Promise.withResolvers();
+  const released = Promise.withResolvers();
+  const tab = await device(user, {
+    async fetch(url, init) {
+      if (init.method !== "PUT") return fetch(url, init);
+      begun.resolve();
+      await released.promise;
+      return fetch(url, init);
+    },
+  });
+  await tab.send(to, "hello");
+  const sent = conversation(tab, to).send("the order", { files: [new File(["%PDF"], "order.pdf")] });
+  await Promise.race([begun.promise, sent]);
+  const outcome = sent.then(
+    () => "stored",
+    ({ code }) => code,
+  );
+  return { tab, outcome, release: released.resolve, [Symbol.asyncDispose]: tab.close };
+}
+
+for (const [name, leave] of Object.entries({
+  settled: (tab) => tab.settled(AT_ONCE),
+  retireDevice,
+  close: (tab) => tab.close(),
+})) {
+  test(`\`${name}\` waits for a post whose file is being uploaded`, async () => {
+    await using reader = await program(`reader-${name.toLowerCase()}`);
+    await using upload = await uploading(name, reader.address);
+    const left = leave(upload.tab).then(upload.tab.close);
+    // By the end of this lookup, a call that overlooks the post has gone on.
+    await reader.isRegistered("agent:nobody");
+    upload.release();
+    await left;
+    assert.equal(await upload.outcome, "stored");
+    await untilRead(reader, upload.tab.address, "the order");
+  });
+}
+
+test("another tab's upload delays a sign-out, or makes it fail, but does not delay `settled`", async () => {
+  await using reader = await program("tabs-reader");
+  await using leaver = await device("tabs");
+  await using upload = await uploading("tabs", reader.address);
+  await leaver.settled(AT_ONCE);
+  await assert.rejects(retireDevice(leaver), { code: "delivery-pending", retryable: true });
+
+  const retired = retireDevice(leaver);
+  upload.release();
+  await retired;
+  assert.equal(await upload.outcome, "stored");
+  await untilRead(reader, leaver.address, "the order");
+});
+
+test("a tab that does not run the engine stores its sends before it closes", async () => {
+  await using reader = await program("guests-reader");
+  await using owner = await program("guest");
+  const tab = await program("guest");
+  await Promise.allSettled([tab.send(reader.address, "last words"), tab.close()]);
+  assert.equal((await owner.conversations()).length, 1);
+  await untilRead(reader, owner.address, "last words");
+});
+
+test("`settled` does not wait until a repeated `sendOnce` is certified", async () => {
+  const away = await program("away");
+  await away.close();
+  await using author = await program("repeater");
+  const sends = Promise.allSettled([1, 2].map(() => author.sendOnce(away.address, "key", "hello")));
+  await author.settled({ ...AT_ONCE, signal: AbortSignal.timeout(SOON_MS) });
+  await author.close();
+  for (const { reason } of await sends) assert.equal(reason.code, "delivery-pending");
+});
+
+test("`settled` names a group whose first post waits for the topic's secret, until that post has left", async () => {
+  const names = ["ann", "ben", "cem"];
+  const agents = await Promise.all(names.map(program));
+  // Only the two members with the lowest ids can compute the secret. The export of another group has the ids.
+  await using fourth = await program("dan");
+  const group = `group:${names}`;
+  await fourth.send(group, "hello");
+  const { members } = await verify(await fourth.export(group), await fourth.registryKey());
+  const [first, , last] = members
+    .toSorted((one, other) => Buffer.compare(idOf(one), idOf(other)))
+    .flatMap(({ agent }) => agents.filter(({ address }) => address === agent));
+  await Promise.all(agents.map((agent) => agent.close()));
+
+  await using author = await program(last.name);
+  await conversation(author, group).send("anybody there?");
+  await assert.rejects(author.settled(AT_ONCE), { code: "delivery-pending", message: new RegExp(group) });
+
+  await using back = await program(first.name);
+  await untilRead(back, group, "anybody there?");
+  await author.settled(AT_ONCE);
+});

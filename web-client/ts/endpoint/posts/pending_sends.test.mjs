@@ -1,0 +1,62 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setImmediate as nextTask } from "node:timers/promises";
+import { ConclaveError } from "../../rules/errors.ts";
+import { IN_FLIGHT_MAX } from "../../tabs/protocol.ts";
+import { PendingSends } from "./pending_sends.ts";
+import { untilQuiet } from "./settled.ts";
+
+const create = () => new PendingSends({}, { canSignOut: false });
+
+/** A send whose `state` is `waiting`, `storing`, `stored` or an error's code. The test settles its `store`. */
+function begin(pending, to, signal) {
+  const send = { state: "waiting", store: Promise.withResolvers() };
+  const work = async (waitForTurn) => {
+    await waitForTurn(to, signal);
+    send.state = "storing";
+    await send.store.promise;
+    send.state = "stored";
+  };
+  pending.prepare(work).catch(({ code }) => (send.state = code));
+  return send;
+}
+
+async function statesOf(sends) {
+  await nextTask();
+  return sends.map(({ state }) => state).join();
+}
+
+test("a send that is cancelled while it waits ends at once, and the others keep their order", async () => {
+  const pending = create();
+  const cancel = new AbortController();
+  const sends = [undefined, cancel.signal, undefined].map((signal) => begin(pending, "agent:bob", signal));
+  cancel.abort({ code: "cancelled" });
+  assert.equal(await statesOf(sends), "storing,cancelled,waiting");
+  sends[0].store.resolve();
+  assert.equal(await statesOf(sends), "stored,cancelled,storing");
+});
+
+test("only a missing network also fails the sends that wait behind, and only in that conversation", async () => {
+  const pending = create();
+  const sends = ["bob", "bob", "bob", "eve"].map((name) => begin(pending, `agent:${name}`));
+  sends[0].store.reject(new ConclaveError("content-invalid", "too long"));
+  assert.equal(await statesOf(sends), "content-invalid,storing,waiting,storing");
+  sends[1].store.reject(new ConclaveError("network-unavailable", "no answer"));
+  assert.equal(await statesOf(sends), "content-invalid,network-unavailable,network-unavailable,storing");
+});
+
+test("a full list refuses a send", async () => {
+  const pending = create();
+  const sends = Array.from({ length: IN_FLIGHT_MAX + 1 }, () => begin(pending, "agent:bob"));
+  assert.equal(await statesOf(sends.slice(-2)), "waiting,certification-unavailable");
+});
+
+test("`settled` also waits for a send that begins during its quiet time", async () => {
+  const pending = create();
+  let send;
+  const client = { call: async () => void (send ??= begin(pending, "agent:bob")) };
+  const stateAtEnd = untilQuiet(client, pending, {}).then(() => send.state);
+  await nextTask();
+  send.store.resolve();
+  assert.equal(await stateAtEnd, "stored");
+});
