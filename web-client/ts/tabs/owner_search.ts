@@ -24,6 +24,8 @@ interface OwnerSearchOptions {
 export class OwnerSearch {
   readonly #options: OwnerSearchOptions;
   readonly #timerStopped = new Deferred();
+  /** Set while the owner is this page's own worker. */
+  #sendToWorker: Channel["postMessage"] | undefined;
 
   constructor(options: OwnerSearchOptions) {
     this.#options = options;
@@ -34,8 +36,14 @@ export class OwnerSearch {
     if (isShared) storeChannel.postMessage(withVersion({ kind: "hello", tab }));
   }
 
+  /** An owner has welcomed this tab: on its worker's port if `sendToWorker` is given, or else on its channel. Calls go the same way. */
+  welcomed(sendToWorker: Channel["postMessage"] | undefined): void {
+    this.#sendToWorker = sendToWorker;
+  }
+
   sendToOwner(message: TabMessage): void {
-    this.#options.ownChannel.postMessage(withVersion(message));
+    if (this.#sendToWorker !== undefined) this.#sendToWorker(withVersion(message));
+    else this.#options.ownChannel.postMessage(withVersion(message));
   }
 
   /** Calls `onTimeout` unless {@link stopTimer} is called in time, or has been called already. */

@@ -5,6 +5,7 @@
  * The store's channel carries `hello` (a tab looks for the owner) and `owner` (the owner's state). Each tab also has its own
  * channel to the owner, which starts with `welcome`. There the tab sends `call`, `abort` and `bye`, and the owner sends
  * `response`, `failure` and `events`. These carry an epoch that names one period of ownership, so stale messages are dropped.
+ * Between a page and its own worker, the same messages take a port; see `direct_port.ts`.
  */
 
 /**
@@ -12,7 +13,7 @@
  * operation changes, or the format of the package's `Endpoint.values`. Otherwise a tab would write the new format through an owner that
  * has not migrated the store.
  */
-export const PROTOCOL = 11;
+export const PROTOCOL = 12;
 
 /** The maximum number of open calls per tab, including watches. */
 export const IN_FLIGHT_MAX = 1024;

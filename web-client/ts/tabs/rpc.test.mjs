@@ -99,7 +99,7 @@ describe("messages between tabs", () => {
       { protocol: PROTOCOL, values: currentValuesVersion(), operations: Object.keys(OPERATIONS).sort() },
       {
         // Raise `PROTOCOL` with any change below.
-        protocol: 11,
+        protocol: 12,
         values: 5,
         operations:
           `acknowledge admitAddress agents announceSends arrivals card checkRegistryKey choose choosePush clearStatistics clockOffset

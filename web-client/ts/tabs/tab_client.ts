@@ -20,6 +20,7 @@ import { isPlatform } from "../hosts/select.js";
 import type { ArgumentsOf, LocalEndpoint, Operation, ResultOf } from "../owner/local_endpoint.js";
 import type { Watcher } from "../owner/messages.js";
 import { Ended, storeDeleted } from "./call_errors.js";
+import { isCopiedTo, type PageEnd } from "./direct_port.js";
 import { Election, type Step } from "./election.js";
 import type { EndpointClient, Subscription } from "./endpoint_client.js";
 import { OwnerLink } from "./owner_link.js";
@@ -41,12 +42,16 @@ export interface TabOptions extends Sharing {
   /** The store's name. */
   readonly store: string;
   readonly log: Log;
+  /** In place of the host's, for a worker that has a port to its page. */
+  readonly peers?: Peers;
   /** Whether a full storage only pauses the endpoint. A worker ends, and its page pauses. */
   readonly waitsForRoom?: boolean;
   /** Runs the endpoint in this context. Called with the store's lock held. `isTakeover` says that the tab has had an owner before. */
   readonly run: (signal: AbortSignal, isTakeover: boolean) => Promise<LocalEndpoint>;
   /** Starts a worker that queues for the lock in place of this context. Gives `undefined` if no worker can run. */
-  readonly startWorker?: ((signal: AbortSignal, isTakeover: boolean) => Promise<RunningWorker | undefined>) | undefined;
+  readonly startWorker?:
+    | ((signal: AbortSignal, isTakeover: boolean, pageEnd: PageEnd) => Promise<RunningWorker | undefined>)
+    | undefined;
 }
 
 export class TabClient implements EndpointClient {
@@ -66,6 +71,8 @@ export class TabClient implements EndpointClient {
   /** How many pauses have followed each other, and when the last one began. */
   #pauses = { count: 0, at: 0 };
   readonly #stopWatchingPage: readonly (() => void)[];
+  /** This tab's random name during the latest visit. */
+  #tab = "";
   /** Each visit has its own search. */
   #search: OwnerSearch | undefined;
 
@@ -74,10 +81,10 @@ export class TabClient implements EndpointClient {
     this.#options = options;
     this.log = log;
     this.#election = new Election(options);
-    this.#peers = host.peers(store);
-    this.#storeChannel = this.#peers.channel(undefined, (data) =>
-      this.#take(this.#election.onStoreMessage(parse(data))),
-    );
+    this.#peers = options.peers ?? host.peers(store);
+    this.#storeChannel = this.#peers.channel(undefined, (data) => {
+      if (!isCopiedTo(this.#tab, data)) this.#take(this.#election.onStoreMessage(parse(data)));
+    });
     this.#stopWatchingPage = isPlatform(host)
       ? [onSuspend(() => this.#suspend()), onResume(() => this.#presence.resume())]
       : [];
@@ -132,13 +139,18 @@ export class TabClient implements EndpointClient {
     const fail = (failure: unknown): void => {
       if (!signal.aborted) this.#fail(failure as ConclaveError);
     };
-    const worker = Promise.resolve(this.#options.startWorker?.(signal, this.#link.wasEverConnected));
-    return Promise.all([this.#attach(worker, signal).catch(fail), this.#queueForLock(worker, signal).catch(fail)]);
+    const tab = (this.#tab = crypto.randomUUID());
+    const receive: PageEnd["receive"] = ({ kind, message }, sendToWorker) => {
+      if (signal.aborted) return;
+      if (kind === "store-channel") this.#take(this.#election.onStoreMessage(parse(message)));
+      else this.#take(this.#election.onOwnerMessage(parse(message)), sendToWorker);
+    };
+    const worker = Promise.resolve(this.#options.startWorker?.(signal, this.#link.wasEverConnected, { tab, receive }));
+    return Promise.all([this.#attach(tab, worker, signal).catch(fail), this.#queueForLock(worker, signal).catch(fail)]);
   }
 
   /** Opens this tab's own channel and looks for the owner. Says goodbye when the signal aborts. */
-  async #attach(starting: Promise<RunningWorker | undefined>, signal: AbortSignal): Promise<void> {
-    const tab = crypto.randomUUID();
+  async #attach(tab: string, starting: Promise<RunningWorker | undefined>, signal: AbortSignal): Promise<void> {
     // Enter before contacting the owner, which would otherwise take this tab for gone.
     const release = await this.#peers.enter(tab, signal);
     const search = new OwnerSearch({
@@ -211,7 +223,8 @@ export class TabClient implements EndpointClient {
     else if (failure !== undefined && signal.reason !== SUSPENDED) this.#end(failure);
   }
 
-  #take(steps: readonly Step[]): void {
+  /** `sendToWorker` is given if the steps follow a message on the port of this page's worker. */
+  #take(steps: readonly Step[], sendToWorker?: Channel["postMessage"]): void {
     for (const step of steps) {
       switch (step.kind) {
         case "broadcast":
@@ -227,6 +240,7 @@ export class TabClient implements EndpointClient {
           this.#search?.sendHello();
           break;
         case "connect":
+          this.#search?.welcomed(sendToWorker);
           this.#link.connect(new RpcClient(step.epoch, (message) => this.#search?.sendToOwner(message)), "attached");
           break;
         case "disconnect":

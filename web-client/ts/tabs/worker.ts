@@ -8,6 +8,7 @@ import { toCore } from "../wasm/core_errors.js";
 import { browser } from "../hosts/browser/browser.js";
 import { requireKeyStorage } from "../hosts/browser/seed_vault.js";
 import type { OpeningListener } from "../owner/early_reads.js";
+import { type DirectMessage, withDirectPort } from "./direct_port.js";
 import { answerAt } from "./early_port.js";
 import { tabOptions } from "./tab_options.js";
 import { acquireLock, onReleased, workerLockName } from "../hosts/browser/web_locks.js";
@@ -18,14 +19,18 @@ import { Connection } from "../backend/transport/connection.js";
 const isSharedWorker = "onconnect" in globalThis;
 
 /** Opens a `TabClient` for a page, until the page closes it or dies. */
-async function serve(port: MessagePort, { settings, credential, http, logLevels, page }: WorkerStart): Promise<void> {
+async function serve(
+  port: MessagePort,
+  { settings, credential, http, logLevels, page, tab }: WorkerStart,
+): Promise<void> {
   const ending = new AbortController();
   const post = (message: WorkerMessage): void => port.postMessage(message);
   const log = new Log(remoteLogger(logLevels, post), settings.user ?? settings.name);
   let resolveToken: (answer: Promise<string>) => void = () => undefined;
-  port.onmessage = ({ data }: MessageEvent<"close" | TokenAnswer>) => {
+  port.onmessage = ({ data }: MessageEvent<"close" | TokenAnswer | DirectMessage>) => {
     if (data === "close") ending.abort();
-    else resolveToken("token" in data ? Promise.resolve(data.token) : Promise.reject(new Error(data.failure)));
+    else if ("token" in data) resolveToken(Promise.resolve(data.token));
+    else if ("failure" in data) resolveToken(Promise.reject(new Error(data.failure)));
   };
   // One resolver is enough: the connection requests only one token at a time.
   const requestToken = (): Promise<string> => {
@@ -55,7 +60,8 @@ async function serve(port: MessagePort, { settings, credential, http, logLevels,
     if (isSharedWorker) await requireKeyStorage();
     const connection = new Connection(settings.url, credential === null ? requestToken : credential, http).withLog(log);
     if (settings.user !== undefined) connection.treatAsLogin();
-    const client = TabClient.join(tabOptions(browser, settings, connection, onOpening));
+    const peers = withDirectPort(browser.peers(settings.store), tab, port);
+    const client = TabClient.join({ ...tabOptions(browser, settings, connection, onOpening), peers });
     await client.opened(ending.signal);
     const leave = (): void => void client.close().catch(log.onFailure("closing"));
     ending.signal.addEventListener("abort", leave);

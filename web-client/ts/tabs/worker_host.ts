@@ -17,6 +17,7 @@ import { describeError } from "../rules/util/foreign_error.js";
 import { isError } from "../rules/util/kinds.js";
 import { acquireLock, onReleased, workerLockName } from "../hosts/browser/web_locks.js";
 import { onSuspend } from "../hosts/browser/page_lifecycle.js";
+import type { DirectMessage, PageEnd } from "./direct_port.js";
 import { askAt } from "./early_port.js";
 
 /** A worker that the app keeps, or a function that starts one for this endpoint. Only the second kind is ever terminated. */
@@ -41,6 +42,8 @@ export interface WorkerStart {
   readonly logLevels: readonly Level[];
   /** The lock that the page holds while it lives. */
   readonly page: string;
+  /** The page's name among the tabs. */
+  readonly tab: string;
 }
 
 /** A message from a worker to its page. */
@@ -50,6 +53,7 @@ export type WorkerMessage =
   | { readonly kind: "opening"; readonly progress: OpeningProgress }
   | { readonly kind: "readable"; readonly offer: Omit<EarlyOffer, "read">; readonly port: MessagePort }
   | { readonly kind: "credential" }
+  | DirectMessage
   | LogRecord;
 
 /** The page's answer to a worker that asks for a token. */
@@ -61,6 +65,13 @@ export interface RunningWorker {
   readonly ended: Promise<void>;
   /** Asks the worker to release the store. */
   close(): Promise<void>;
+}
+
+/** What a page gives to the worker that it starts, for one visit to the store. */
+export interface PageVisit {
+  readonly pageEnd: PageEnd;
+  readonly log: Log;
+  readonly signal: AbortSignal;
 }
 
 const failedEarly = new WeakSet<Worker | SharedWorker>();
@@ -90,8 +101,7 @@ export async function runInWorker(
   credential: Credential | undefined,
   http: HttpSettings,
   onOpening: OpeningListener,
-  log: Log,
-  signal: AbortSignal,
+  { pageEnd, log, signal }: PageVisit,
 ): Promise<RunningWorker> {
   const page = `conclave-page/${crypto.randomUUID()}`;
   const release = await acquireLock(page, signal);
@@ -112,6 +122,8 @@ export async function runInWorker(
   let hasStarted = false;
   let startTimer: ReturnType<typeof setTimeout> | undefined;
   const opening = new AbortController();
+  const sendToWorker = (message: object): void =>
+    port.postMessage({ kind: "tab-channel", message } satisfies DirectMessage);
   port.onmessage = async ({ data }: MessageEvent<WorkerMessage>) => {
     if (!hasStarted) {
       hasStarted = true;
@@ -119,7 +131,8 @@ export async function runInWorker(
       // From here on, the release of this lock is the only sign that the worker has died.
       onReleased(workerLockName(page), opening.signal, () => fail(workerUnavailable("has ended")));
     }
-    if (data.kind === "ready") ready.resolve();
+    if (data.kind === "tab-channel" || data.kind === "store-channel") pageEnd.receive(data, sendToWorker);
+    else if (data.kind === "ready") ready.resolve();
     else if (data.kind === "closed") closed.resolve();
     else if (data.kind === "opening") onOpening(data.progress);
     else if (data.kind === "readable") onOpening({ ...data.offer, read: askAt(data.port) });
@@ -165,6 +178,7 @@ export async function runInWorker(
       http,
       logLevels: log.levels,
       page,
+      tab: pageEnd.tab,
     };
     // Not earlier: a slow download of the module is not the worker's fault.
     startTimer = setTimeout(

@@ -147,7 +147,9 @@ async function join<Opened extends Named>(options: OpeningOptions<Opened>, creat
   onOpening({ phase: "waiting-for-store" });
   const client = TabClient.join({
     ...tabOptions(host, settings, connection, onOpening),
-    startWorker: startWorker && ((signal, isTakeover) => startWorker(settingsFor(settings, isTakeover), log, signal)),
+    startWorker:
+      startWorker &&
+      ((signal, isTakeover, pageEnd) => startWorker(settingsFor(settings, isTakeover), { pageEnd, log, signal })),
     waitsForRoom: host === browser,
   });
   const opened = client.opened(signal);

@@ -1,18 +1,23 @@
 /** The engine's work would block a page, so it runs in a worker where it can. This decides whether it does, and in which worker. */
 import { errorFields } from "../../rules/log/line.js";
-import type { Log } from "../../rules/log/log.js";
 import { settlementOf } from "../../rules/util/settlement.js";
 import { startDedicated, startShared } from "../../worker_starters.js";
 import { compileCore } from "../../wasm/core.js";
 import { ConclaveError, hasCode, invalidOptions } from "../../rules/errors.js";
 import type { OpeningListener } from "../../owner/early_reads.js";
 import type { EndpointSettings } from "../../owner/settings.js";
-import { runInWorker, type RunningWorker, watchEarly, type WorkerChoice } from "../../tabs/worker_host.js";
+import {
+  type PageVisit,
+  runInWorker,
+  type RunningWorker,
+  watchEarly,
+  type WorkerChoice,
+} from "../../tabs/worker_host.js";
 import { parseHttpOptions } from "../../backend/transport/http_options.js";
 import type { OpeningOptions } from "./open_options.js";
 import { isUrl } from "../../rules/util/kinds.js";
 
-type WorkerStarter = (settings: EndpointSettings, log: Log, signal: AbortSignal) => Promise<RunningWorker | undefined>;
+type WorkerStarter = (settings: EndpointSettings, visit: PageVisit) => Promise<RunningWorker | undefined>;
 
 /** Returns the function that starts a worker, or `undefined` if the endpoint should run in this context. */
 export function workerStarter(options: OpeningOptions, onOpening: OpeningListener): WorkerStarter | undefined {
@@ -35,9 +40,9 @@ export function workerStarter(options: OpeningOptions, onOpening: OpeningListene
       : startDedicated;
   const http = parseHttpOptions(options);
   watchEarly(choice);
-  return (settings, log, signal) => {
+  return (settings, visit) => {
     const runIn = (chosen: WorkerChoice) =>
-      runInWorker(chosen, async () => ({ ...settings, wasm: address }), credential, http, onOpening, log, signal);
+      runInWorker(chosen, async () => ({ ...settings, wasm: address }), credential, http, onOpening, visit);
     return runIn(choice).catch((thrown: unknown) => {
       // WebKit's shared workers cannot store the agent's key.
       const cannotStore = thrown instanceof ConclaveError && thrown.code === "store-unavailable";
@@ -57,14 +62,14 @@ function defaultStarter(options: OpeningOptions, onOpening: OpeningListener): Wo
   const http = parseHttpOptions(options);
   // Start the download now. A failure is reported when the module is needed.
   void settlementOf(compileCore(options.wasm));
-  return async (settings, log, signal) => {
+  return async (settings, visit) => {
     try {
       const withModule = async () => ({ ...settings, wasm: await compileCore(options.wasm) });
-      return await runInWorker(startDedicated, withModule, options.credential, http, onOpening, log, signal);
+      return await runInWorker(startDedicated, withModule, options.credential, http, onOpening, visit);
     } catch (thrown) {
       // The worker did not start, or cannot receive the module. If that was not the cause, the page gets the same error.
       if (!hasCode(thrown, "module-unavailable", "invalid-options")) throw thrown;
-      log.info("no worker can start, so the page runs the endpoint", errorFields(thrown));
+      visit.log.info("no worker can start, so the page runs the endpoint", errorFields(thrown));
       return undefined;
     }
   };

@@ -1,0 +1,44 @@
+// Counts what a bare endpoint asks of the browser for an arriving post. Decision 0017 says why each of these is needed.
+
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { programsOf } from "../support/programs.mjs";
+import { inBrowser } from "../support/suite.mjs";
+import { tabsOf } from "../support/tabs.mjs";
+
+/** Runs in a page or a worker. Lists the names of its calls in `calls`. */
+function listCalls() {
+  self.calls = [];
+  const wrap = (owner, method, nameOf) => {
+    const original = owner[method];
+    owner[method] = function (...args) {
+      self.calls.push(nameOf(...args));
+      return original.apply(this, args);
+    };
+  };
+  wrap(BroadcastChannel.prototype, "postMessage", () => "broadcast");
+  wrap(MessagePort.prototype, "postMessage", () => "port");
+  wrap(IDBDatabase.prototype, "transaction", (_, mode) => mode);
+  wrap(LockManager.prototype, "request", () => "lock");
+  wrap(self, "fetch", () => "fetch");
+}
+
+describe("an arriving post", () => {
+  const suite = inBrowser({ shards: 1 });
+  const { tabs, listen, holds, send } = tabsOf(suite);
+  const program = programsOf(suite);
+
+  test("needs only commits and the worker's port: no broadcast, reading transaction, lock or HTTP request", async () => {
+    const author = await program("author");
+    const [page] = await tabs(1, "reader");
+    await listen(page);
+    await send(page, "agent:author", "hello");
+    const scopes = [page, ...page.workers()];
+    for (const scope of scopes) await scope.evaluate(listCalls);
+    const texts = ["one", "two", "three"];
+    for (const text of texts) await author.send("agent:reader", text);
+    await holds(page, texts);
+    const calls = await Promise.all(scopes.map((scope) => scope.evaluate(() => self.calls)));
+    assert.deepEqual(new Set(calls.flat()), new Set(["port", "readwrite"]));
+  });
+});
