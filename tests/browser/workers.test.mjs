@@ -80,6 +80,14 @@ describe("workers and frames", () => {
     assert.equal(await page.evaluate(() => window.endpoint.state.role), "attached");
   });
 
+  test("the default worker starts before the login is known, and ends if there is none", async () => {
+    const page = await tab(await suite.browser.newContext());
+    const hasStarted = page.waitForEvent("worker");
+    await page.route("**/GetCaller", (route) => hasStarted.then(() => route.continue()));
+    assert.equal(await open(page, undefined), "ConclaveError no-user");
+    await until("the worker to end", () => page.workers().length === 0);
+  });
+
   test("by default the page runs the endpoint itself where a worker is impossible", async () => {
     const { url } = suite.deployment;
     const [first] = await tabs(1, "unshared", { share: false });

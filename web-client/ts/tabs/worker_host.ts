@@ -81,6 +81,27 @@ export function watchEarly(choice: WorkerChoice): void {
   if (typeof choice !== "function") choice.addEventListener("error", noteLoadFailure);
 }
 
+/**
+ * Starts a worker now, so that its script loads while the page asks who is logged in. Returns a function like `start`, whose first call
+ * takes that worker. It is terminated if nobody has taken it when `unneeded` aborts.
+ */
+export function preload(start: () => Worker, unneeded: AbortSignal): () => Worker {
+  let spare: Worker | undefined;
+  try {
+    const worker = (spare = start());
+    worker.addEventListener("error", () => failedEarly.add(worker));
+  } catch {
+    // Expected: a SecurityError, which the next call of `start` reports.
+  }
+  const take = (): Worker | undefined => {
+    const taken = spare;
+    spare = undefined;
+    return taken;
+  };
+  unneeded.addEventListener("abort", () => take()?.terminate());
+  return () => take() ?? start();
+}
+
 function noteLoadFailure(this: Worker | SharedWorker, event: Event): void {
   // An `ErrorEvent` comes from a script that is running.
   if (!("message" in event)) failedEarly.add(this);

@@ -81,7 +81,17 @@ export async function openEndpoint<Opened extends Named>(
   });
 }
 
-async function join<Opened extends Named>(options: OpeningOptions<Opened>, create: Create<Opened>): Promise<Opened> {
+/** However the opening ends, a worker that was started early and never used ends with it. */
+function join<Opened extends Named>(options: OpeningOptions<Opened>, create: Create<Opened>): Promise<Opened> {
+  const opening = new AbortController();
+  return joinStore(options, create, opening.signal).finally(() => opening.abort());
+}
+
+async function joinStore<Opened extends Named>(
+  options: OpeningOptions<Opened>,
+  create: Create<Opened>,
+  openingEnded: AbortSignal,
+): Promise<Opened> {
   const { name, user, newDevices = "accept", admissionToken, storageName, share, signal, wasm } = options;
   // The lines get their name below, because a device learns it from its login.
   let log = createLog(options.logger);
@@ -116,7 +126,7 @@ async function join<Opened extends Named>(options: OpeningOptions<Opened>, creat
     throw invalidOptions("`worker` is for browsers: here, open the endpoint in a worker thread of your own");
   // Not awaited, because some browsers prompt the user.
   void requestPersistence();
-  const startWorker = host === browser ? workerStarter(options, onOpening) : undefined;
+  const startWorker = host === browser ? workerStarter(options, onOpening, openingEnded) : undefined;
   // Preload the module, also for a later takeover. A load failure is reported when the module is needed.
   if (startWorker === undefined && isPlatform(host)) void settlementOf(loadCore(wasm));
   const login = name === undefined ? await findLogin(beforeLogin, user, signal) : undefined;

@@ -8,6 +8,7 @@ import type { OpeningListener } from "../../owner/early_reads.js";
 import type { EndpointSettings } from "../../owner/settings.js";
 import {
   type PageVisit,
+  preload,
   runInWorker,
   type RunningWorker,
   watchEarly,
@@ -19,10 +20,17 @@ import { isUrl } from "../../rules/util/kinds.js";
 
 type WorkerStarter = (settings: EndpointSettings, visit: PageVisit) => Promise<RunningWorker | undefined>;
 
-/** Returns the function that starts a worker, or `undefined` if the endpoint should run in this context. */
-export function workerStarter(options: OpeningOptions, onOpening: OpeningListener): WorkerStarter | undefined {
+/**
+ * Returns the function that starts a worker, or `undefined` if the endpoint should run in this context. The package's dedicated worker
+ * begins to load at once, and is given up if `openingEnded` aborts before it is used.
+ */
+export function workerStarter(
+  options: OpeningOptions,
+  onOpening: OpeningListener,
+  openingEnded: AbortSignal,
+): WorkerStarter | undefined {
   const { worker, credential, wasm } = options;
-  if (worker === undefined) return defaultStarter(options, onOpening);
+  if (worker === undefined) return defaultStarter(options, onOpening, openingEnded);
   if (worker === false) return undefined;
   const isOwn =
     typeof worker === "function" ||
@@ -37,7 +45,7 @@ export function workerStarter(options: OpeningOptions, onOpening: OpeningListene
     ? worker
     : worker === "shared" && typeof SharedWorker === "function"
       ? startShared
-      : startDedicated;
+      : preload(startDedicated, openingEnded);
   const http = parseHttpOptions(options);
   watchEarly(choice);
   return (settings, visit) => {
@@ -56,16 +64,21 @@ export function workerStarter(options: OpeningOptions, onOpening: OpeningListene
  * Uses a dedicated worker if a page can start one. The page compiles the module and posts it. So all its endpoints share one
  * download, and the page can take over without the network.
  */
-function defaultStarter(options: OpeningOptions, onOpening: OpeningListener): WorkerStarter | undefined {
+function defaultStarter(
+  options: OpeningOptions,
+  onOpening: OpeningListener,
+  openingEnded: AbortSignal,
+): WorkerStarter | undefined {
   if (!("document" in globalThis) || typeof Worker === "undefined" || conflictWithWorker(options) !== undefined)
     return undefined;
   const http = parseHttpOptions(options);
-  // Start the download now. A failure is reported when the module is needed.
+  // Start both downloads now. A failure is reported when the worker is needed.
   void settlementOf(compileCore(options.wasm));
+  const start = preload(startDedicated, openingEnded);
   return async (settings, visit) => {
     try {
       const withModule = async () => ({ ...settings, wasm: await compileCore(options.wasm) });
-      return await runInWorker(startDedicated, withModule, options.credential, http, onOpening, visit);
+      return await runInWorker(start, withModule, options.credential, http, onOpening, visit);
     } catch (thrown) {
       // The worker did not start, or cannot receive the module. If that was not the cause, the page gets the same error.
       if (!hasCode(thrown, "module-unavailable", "invalid-options")) throw thrown;
