@@ -268,6 +268,27 @@ test("a peer asks about a user once a minute, uses the stored answer offline, an
   await assert.rejects(listDevices(shop), { code: "no-user" });
 });
 
+test("the first post to a user takes one lookup of her devices, which `addressWith` and the view share", async () => {
+  const network = intercepted();
+  await using shop = await program("idas-shop", { fetch: network.fetch });
+  await using ida = await open("ida-1");
+  const view = conversation(shop, await addressWith(shop, [ida.user]));
+  await view.load();
+  await view.send("hello");
+  assert.equal(network.lookups, 1);
+});
+
+test("an unknown device's card and its user's list are asked for together, and once", async () => {
+  const network = intercepted();
+  await using shop = await program("ivos-shop", { fetch: network.fetch });
+  await using ivo = await open("ivo-1");
+  network.answer = async (url) => {
+    if (url.endsWith("/Lookup")) await until("the lookup of the user", () => network.lookups > 0);
+  };
+  assert.equal((await deviceOf(shop, ivo.address, NOW)).user, ivo.user);
+  assert.equal(network.lookups, 1);
+});
+
 test("an answer that lists another user's device sends nothing to it", async () => {
   const network = intercepted();
   await using shop = await program("mias-shop", { fetch: network.fetch });

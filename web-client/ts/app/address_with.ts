@@ -1,6 +1,6 @@
 /** An app knows users, and a conversation's address names devices. The public function `addressWith` chooses a device for each user. */
 import type { Endpoint } from "../endpoint/endpoint.js";
-import { isUser, partyOf, userIdOf } from "../rules/addresses.js";
+import { isUser, looksLikeDevice, partyOf, userIdOf } from "../rules/addresses.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { GroupAddress, Party, UserAddress } from "../rules/types.js";
 import { abortable } from "../rules/util/abort.js";
@@ -40,8 +40,10 @@ export async function addressWith(
   const find = async (party: Party): Promise<Member> =>
     isUser(party) ? lastOpened(directory, party) : { agent: party, user: await directory.userOf(party), device: "ok" };
   const found = await abortable(Promise.all(others.map(find)), options.signal);
-  const { sharedAddress } = addressesOf(groupOf(found.map(({ agent }) => agent)), endpoint.address);
+  const { address, sharedAddress } = addressesOf(groupOf(found.map(({ agent }) => agent)), endpoint.address);
   checkMembership(sharedAddress, found, endpoint);
+  // A device that the caller has named may have been found in the store, without a lookup.
+  if (others.every((party) => isUser(party) || !looksLikeDevice(party))) directory.noteLookedUp(address);
   return sharedAddress;
 }
 

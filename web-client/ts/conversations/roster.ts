@@ -56,14 +56,15 @@ export class Roster {
 
   /** Looks the members up, if that is due and possible. It waits three seconds at most, and never rejects. */
   async refresh(): Promise<void> {
-    const { endpoint, people } = this.#services;
+    const { endpoint, directory, people } = this.#services;
     const { state, since } = endpoint.state.connection;
     if (state === "offline") return;
     const now = endpoint.clock.monotonic();
     // A lookup from before this connection may have failed.
     const last = this.#lookup?.connectedAt === since ? this.#lookup : undefined;
     if (last !== undefined && now - last.at < AGE_MS_MAX) return last.done;
-    const done = people.lookUp(agentsIn(this.#written), last === undefined ? 0 : AGE_MS_MAX / 2);
+    const takesStored = directory.takeLookedUp(this.#written) || last !== undefined;
+    const done = people.lookUp(agentsIn(this.#written), takesStored ? AGE_MS_MAX / 2 : 0);
     this.#lookup = { at: now, connectedAt: since, done };
     return done;
   }

@@ -14,8 +14,9 @@ import { checkAgent, idOf, isUserId, looksLikeDevice } from "../rules/addresses.
 import type { Log } from "../rules/log/log.js";
 import { principalOf, userKey } from "../rules/users/principal.js";
 import { ConclaveError, hasCode } from "../rules/errors.js";
-import type { AgentAddress, UserAddress } from "../rules/types.js";
+import type { Address, AgentAddress, UserAddress } from "../rules/types.js";
 import { abortable } from "../rules/util/abort.js";
+import { settlementOf } from "../rules/util/settlement.js";
 import {
   type Device,
   type DeviceList,
@@ -72,6 +73,8 @@ export class Directory {
   readonly #erased = new Map<UserAddress, readonly AgentAddress[]>();
   /** When a lookup last failed. The cooldown begins there. */
   #failedAt = -Infinity;
+  /** See `noteLookedUp`. */
+  #lookedUp: Address | undefined;
 
   /** `closed` ends the lookups. */
   constructor(endpoint: Endpoint, closed: AbortSignal) {
@@ -123,16 +126,38 @@ export class Directory {
     return answer.devices.flatMap(({ agent }) => devices.find((device) => device.agent === agent) ?? []);
   }
 
+  /** `addressWith` has just looked up the users of this address, so its view need not begin with the same lookup. Only the last is kept. */
+  noteLookedUp(address: Address): void {
+    this.#lookedUp = address;
+  }
+
+  /** Whether `noteLookedUp` has named this address. It says so only once. */
+  takeLookedUp(address: Address): boolean {
+    if (this.#lookedUp !== address) return false;
+    this.#lookedUp = undefined;
+    return true;
+  }
+
   /** Returns the user whose id matches an agent's signed card, or `undefined` if the agent is no device. */
   async userOf(agent: AgentAddress): Promise<UserAddress | undefined> {
+    return (await this.#knownUserOf(agent)) ?? this.#askForUserOf(agent);
+  }
+
+  async #knownUserOf(agent: AgentAddress): Promise<UserAddress | undefined> {
     if (agent === this.#endpoint.address) return this.#endpoint.user;
-    if (!looksLikeDevice(agent)) return undefined;
-    const stored = await this.#values.get<UserAddress>(userKey(agent));
-    if (stored !== undefined) return stored;
+    return looksLikeDevice(agent) ? this.storedUserOf(agent) : undefined;
+  }
+
+  /** Asks for a device's card and for its user's list in one trip, and stores the list. */
+  async #askForUserOf(agent: AgentAddress): Promise<UserAddress | undefined> {
+    if (agent === this.#endpoint.address || !looksLikeDevice(agent)) return undefined;
+    const askedAt = this.#clock.now();
+    const answer = this.#ask(agent);
+    // The card decides first, so the answer may never be read.
+    void settlementOf(answer);
     const principal = await this.#registry.principalOf(agent);
     if (principal === "") return undefined;
-    const askedAt = this.#clock.now();
-    const { userId, devices } = await this.#ask(agent);
+    const { userId, devices } = await answer;
     if (isOfErasedUser(agent, { userId, devices })) throw new ErasedUser(agent);
     if (!isUserId(userId) || (await principalOf(userId)) !== principal) throw untrusted(agent);
     const user: UserAddress = `user:${userId}`;
@@ -142,9 +167,12 @@ export class Directory {
 
   /** Describes one device, by a list that is younger than `maxAgeMs`. Returns `undefined` for any other agent. */
   async deviceOf(agent: AgentAddress, maxAgeMs: number): Promise<Device | undefined> {
-    const user = await this.userOf(agent);
+    const known = await this.#knownUserOf(agent);
+    const user = known ?? (await this.#askForUserOf(agent));
     if (user === undefined) return undefined;
-    return (await this.devices(user, maxAgeMs, agent)).devices.find((device) => device.agent === agent);
+    // A list that came with the user is younger than this call.
+    const { devices } = await this.devices(user, known === undefined ? Infinity : maxAgeMs, agent);
+    return devices.find((device) => device.agent === agent);
   }
 
   /** Whether an agent's signed card names this user. */
