@@ -72,8 +72,12 @@ window.app = {
 
   accept: async (address) => (await opened.promise).accept(address),
 
-  /** Opens a conversation of the list. Throws if it is not there yet. */
-  select: (address) => all(`.conclave-line[data-address="${address}"]`)[0].click(),
+  /** Opens a conversation of the list. Returns whether it is there. */
+  select(address) {
+    const [line] = all(`.conclave-line[data-address="${address}"]`);
+    line?.click();
+    return line !== undefined;
+  },
 
   lines: () => all(".conclave-line").length,
 

@@ -18,6 +18,9 @@ const WARM_UP_POSTS = isQuick ? 10 : 60;
 /** People write with pauses. Without one, a view would read several posts at once, and seem cheaper. */
 const PAUSE_MS = 100;
 
+/** `<ConversationList>` draws more only on request. */
+const LINES_MAX = 25;
+
 const COUNTED_POSTS = isQuick ? 4 : 10;
 const COUNTED_CONVERSATIONS = 3;
 
@@ -46,13 +49,14 @@ class Reader {
     return this.#tab.call("accept", address);
   }
 
-  /** Begins the conversation that is measured, and opens it. The list must then have `conversations` lines. */
+  /** Begins the conversation that is measured, and opens it. The reader then has `conversations` in all. */
   async begin(conversations) {
     await this.accept(this.#peers.address);
     await this.#peers.post(1);
     if (this.#isBare) return;
-    await until(`a list of ${conversations}`, async () => (await this.#tab.call("lines")) === conversations);
-    await this.#tab.call("select", this.#peers.address);
+    await until("the new conversation's line", () => this.#tab.call("select", this.#peers.address));
+    const lines = Math.min(conversations, LINES_MAX);
+    await until(`a list of ${lines}`, async () => (await this.#tab.call("lines")) === lines);
   }
 
   /** Resolves when the browser has ended all work for `count` new posts. */
