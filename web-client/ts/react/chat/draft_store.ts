@@ -14,7 +14,9 @@ export class DraftStore {
   /** Cancels each post that is being sent. */
   readonly #sending = new Map<number, AbortController>();
   /** The endpoint asks while a send runs. A post whose send has failed is only here, and the person may take it for sent. */
-  readonly #askBeforeLeaving = (event: Event): void => void (this.#isInUse() && event.preventDefault());
+  readonly #askBeforeLeaving = (event: Event): void => {
+    if (this.#isInUse()) event.preventDefault();
+  };
   readonly #isInUse: () => boolean;
 
   /** `isInUse` is false after a sign-out, when no page can show the draft any more. */
