@@ -12,7 +12,7 @@ import { SOON_MS, until } from "../support/until.mjs";
 
 describe("files", () => {
   const suite = inBrowser({ shards: 1, variables: { CONCLAVE_FILES_ENABLED: "true" } });
-  const { tabs } = tabsOf(suite);
+  const { tabs, open } = tabsOf(suite);
   const program = programsOf(suite);
 
   test("a foreign page that embeds a file is refused, so its visitor's address pays nothing", async () => {
@@ -36,7 +36,10 @@ describe("files", () => {
   test("the browser asks before it leaves a page whose post is not stored, and no longer once it is", async () => {
     const away = await program("away");
     await away.close();
-    const [page] = await tabs(1, "leaver");
+    await using page = await suite.browser.newPage();
+    // The pages of `tabs` are images, for which Chromium never asks.
+    await page.goto(`${suite.deployment.url}/client/index.js`);
+    assert.equal(await open(page, "leaver"), undefined);
     const upload = Promise.withResolvers();
     await page.route("**/files/*", upload.resolve);
     await page.evaluate(async (to) => {
