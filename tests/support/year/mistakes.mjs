@@ -167,7 +167,7 @@ export const MISTAKES = {
     seed: 1,
   },
   "an-unsent-post-has-no-row": {
-    file: "web-client/ts/conversations/timeline.ts",
+    file: "web-client/ts/conversations/loader.ts",
     right: "hasNewer ? [] : uncertified",
     wrong: 'hasNewer ? [] : uncertified.filter(({ stage }) => stage !== "recorded")',
     foundBy: "no post is lost in silence",

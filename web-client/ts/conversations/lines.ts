@@ -14,7 +14,7 @@ import { decidesLast, isReproducible, lastOf, type Latest, latestAfter, sortingT
 import { isOwn, partiesOf } from "./rules/membership.js";
 import type { ConversationSummary, Row } from "./rules/types.js";
 import type { Services } from "./services.js";
-import { type Reading, Timeline } from "./timeline.js";
+import { type Reading, Timeline } from "./loader.js";
 
 /** How many posts are read if the last one is hidden, because its device waits to be accepted. */
 const LAST_POSTS = 4;

@@ -20,7 +20,7 @@ import type { ConversationInvitation, ConversationSnapshot, Row } from "./rules/
 import { marksFor } from "./rules/unread.js";
 import type { Move } from "./rules/window.js";
 import type { Services } from "./services.js";
-import { type Reading, Timeline } from "./timeline.js";
+import { type Reading, Timeline } from "./loader.js";
 import type { ConversationSendOptions, ConversationView } from "./types.js";
 
 /** `scan` reads this many pages at once. */
