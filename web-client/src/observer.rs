@@ -11,7 +11,7 @@ use crate::platform::to_js;
 #[wasm_bindgen]
 extern "C" {
     /// `EventHub` in `ts/owner/event_hub.ts`.
-    #[wasm_bindgen(typescript_type = "import('./owner/event_hub.js').EventHub")]
+    #[wasm_bindgen(typescript_type = "object")]
     #[derive(Clone)]
     pub type Observer;
 
@@ -35,6 +35,22 @@ extern "C" {
 
     #[wasm_bindgen(method)]
     pub(crate) fn delivered(this: &Observer);
+
+    /// Whether a view wants the next four calls. Each becomes the `ViewEvent` of its name.
+    #[wasm_bindgen(method, getter, js_name = hasViews)]
+    pub(crate) fn has_views(this: &Observer) -> bool;
+
+    #[wasm_bindgen(method)]
+    pub(crate) fn arrival(this: &Observer, address: &str, hash: &str, at_ms: f64);
+
+    #[wasm_bindgen(method)]
+    pub(crate) fn record(this: &Observer, address: &str, position: f64, lines: Option<&str>);
+
+    #[wasm_bindgen(method)]
+    pub(crate) fn delivery(this: &Observer, address: &str, id: &str, sequence: f64, author: &str, hash: &str);
+
+    #[wasm_bindgen(method)]
+    pub(crate) fn invited(this: &Observer, address: &str);
 
     /// Reports that a contact, a block or the set of topics that are read may have changed.
     #[wasm_bindgen(method, js_name = topicsChanged)]

@@ -11,11 +11,13 @@ use super::driver::Driver;
 const SCOPE: &str = "arrival";
 
 impl Driver {
-    /// The local values for these arrivals. A lazy engine shows no page and pays for each row, so it has none.
+    /// A lazy engine shows no page and pays for each row, so it stores none.
+    pub(super) fn stored_arrivals<'a>(&self, arrivals: &'a [Arrival]) -> &'a [Arrival] {
+        if self.engine.is_lazy() { &[] } else { arrivals }
+    }
+
+    /// The local values for these arrivals.
     pub(super) fn arrival_rows(&self, arrivals: &[Arrival]) -> Vec<(Key, Vec<u8>)> {
-        if self.engine.is_lazy() {
-            return Vec::new();
-        }
         let row = |arrival: &Arrival| {
             let (address, _) = self.address_and_members(&arrival.conversation_id)?;
             // A group's address can be long, and the hash covers the conversation anyway.
@@ -23,6 +25,6 @@ impl Driver {
             let key = Key::new([SCOPE, start, arrival.hash.to_string().as_str()]);
             Some((key, arrival.router_ms.to_string().into_bytes()))
         };
-        arrivals.iter().filter_map(row).collect()
+        self.stored_arrivals(arrivals).iter().filter_map(row).collect()
     }
 }

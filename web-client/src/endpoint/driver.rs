@@ -28,6 +28,7 @@ use super::progress::ProgressTracker;
 use super::registry::Registry;
 use super::settled::Traffic;
 use super::timers::{Timers, has_slept};
+use super::view_events::changes_of;
 use super::waiting_invitations::WaitingInvitations;
 use crate::codes::Code;
 use crate::failure::{Failure, corrupt};
@@ -198,15 +199,19 @@ impl Driver {
         self.batch.end(&mut self.engine, context(&mut BrowserRandomness))
     }
 
-    async fn carry_out(&mut self, step: Step) -> Result<(), Failure> {
+    async fn carry_out(&mut self, mut step: Step) -> Result<(), Failure> {
         let have_invitations_changed = changes_invitations(&step);
         let new_posts = self.progress.see_transitions(&step.transitions);
+        let changes = changes_of(&step.transitions);
         if !step.transitions.is_empty() {
             let stored = step.transitions.len() as u32;
             let arrivals = self.arrival_rows(&step.arrivals);
-            self.store.apply(step.transitions, arrivals).await?;
+            self.store
+                .apply(std::mem::take(&mut step.transitions), arrivals)
+                .await?;
             self.observer.stored(stored);
         }
+        self.report_to_views(&changes, &step);
         for post in &new_posts {
             self.report_new_members(&post.0);
             self.report_post(post);

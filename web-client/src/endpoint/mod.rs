@@ -42,6 +42,7 @@ mod summaries;
 mod timers;
 mod values;
 mod verification;
+mod view_events;
 mod views;
 mod waiting_invitations;
 

@@ -17,7 +17,7 @@ use crate::engine::protocol::{Conversation, ConversationView, LockedPost};
 use crate::engine::topics::{Verdict, Watched, first_post, has_unknown_signer};
 use crate::membership::Membership;
 use crate::store::Snapshot;
-use crate::values::{ConversationId, PostId, PostIntent, PostIntentHash};
+use crate::values::{CertifiedRecord, ConversationId, PostId, PostIntent, PostIntentHash};
 
 pub use self::activity::Activity;
 pub use self::memory_use::{MemoryUse, Work};
@@ -58,6 +58,11 @@ impl Engine {
         let conversation = self.conversations.get(conversation_id)?;
         let certified = conversation.hash_of(self.shared.local_id(), post_id);
         certified.or_else(|| conversation.unfinished_post(post_id).map(PostIntent::hash))
+    }
+
+    /// Returns one of a conversation's last few records, with all its signatures and votes so far. Older ones are only in the store.
+    pub fn recent_record(&self, conversation_id: &ConversationId, ordinal: u64) -> Option<CertifiedRecord> {
+        self.conversations.get(conversation_id)?.recent_record(ordinal)
     }
 
     /// Returns the post that is locked at a conversation's head, if any.

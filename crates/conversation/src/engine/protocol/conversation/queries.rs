@@ -12,7 +12,7 @@ use crate::engine::protocol::durability::ActionProgress;
 use crate::engine::protocol::record_bytes::RecordBytes;
 use crate::engine::protocol::recovery::Run;
 use crate::membership::Membership;
-use crate::values::{PostId, PostIntent, PostIntentHash, RecordCore, RecordHash};
+use crate::values::{CertifiedRecord, PostId, PostIntent, PostIntentHash, RecordCore, RecordHash};
 
 /// A summary of a conversation for the store's owner.
 #[derive(Clone, Copy, Debug)]
@@ -57,6 +57,12 @@ impl Conversation {
             records: self.chain.records(),
             unfinished: self.intents.posts().len(),
         }
+    }
+
+    pub(crate) fn recent_record(&self, ordinal: u64) -> Option<CertifiedRecord> {
+        let action = self.actions().find(|action| action.ordinal() == Some(ordinal))?;
+        let anchor = self.chain.anchor(action.record().anchor_hash())?;
+        Some(action.certified(anchor, &self.membership)?.to_value())
     }
 
     pub(crate) fn locked_post(&self) -> Option<LockedPost<'_>> {

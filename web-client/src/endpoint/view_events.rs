@@ -1,0 +1,91 @@
+//! Tells a page's views what a commit has stored, so that they need not read it back and verify it again.
+//!
+//! `ViewEvent` in `ts/owner/messages.ts` explains each event. None is made until a view has asked for them.
+
+use conclave_conversation::address::agent_address;
+use conclave_conversation::engine::{Effect, Step};
+use conclave_conversation::store::Transition;
+use conclave_conversation::values::{ClosedValue as _, ConversationId};
+
+use super::driver::Driver;
+
+/// What a step's transitions change. It is noted before the commit, which consumes them.
+#[derive(PartialEq)]
+pub(super) enum Change {
+    /// The record at this position is new, or has a further signature or vote.
+    Record(ConversationId, u64),
+    /// The conversation may be a new invitation.
+    Watched(ConversationId),
+}
+
+/// Lists each change once.
+pub(super) fn changes_of(transitions: &[Transition]) -> Vec<Change> {
+    let mut changes = Vec::new();
+    for transition in transitions {
+        let change = match transition {
+            Transition::CertifyRecord(new) => Change::Record(new.record.conversation_id, new.ordinal),
+            Transition::AddLateEvidence(late) => Change::Record(late.conversation_id, late.ordinal),
+            Transition::WatchConversation(watch) => Change::Watched(watch.watched.conversation_id),
+            _ => continue,
+        };
+        if !changes.contains(&change) {
+            changes.push(change);
+        }
+    }
+    changes
+}
+
+impl Driver {
+    /// Call it before the step's other events. A certified post leaves `Endpoint.state`, and a view must have its record by then.
+    pub(super) fn report_to_views(&self, changes: &[Change], step: &Step) {
+        if !self.observer.has_views() {
+            return;
+        }
+        for arrival in self.stored_arrivals(&step.arrivals) {
+            if let Some((address, _)) = self.address_and_members(&arrival.conversation_id) {
+                let hash = arrival.hash.to_string();
+                self.observer.arrival(&address, &hash, arrival.router_ms as f64);
+            }
+        }
+        for change in changes {
+            self.report_change(change);
+        }
+        for effect in &step.effects {
+            if let Effect::Deliver(delivery) = effect
+                && let Some((address, _)) = self.address_and_members(&delivery.conversation_id)
+            {
+                self.observer.delivery(
+                    &address,
+                    &delivery.delivery_token.to_string(),
+                    delivery.delivery_sequence as f64,
+                    &agent_address(&delivery.author_name),
+                    &delivery.post_intent_hash.to_string(),
+                );
+            }
+        }
+    }
+
+    fn report_change(&self, change: &Change) {
+        let (Change::Record(id, _) | Change::Watched(id)) = change;
+        let Some((address, membership)) = self.address_and_members(id) else {
+            return;
+        };
+        match *change {
+            Change::Record(_, position) => {
+                let lines = self.engine.recent_record(id, position).and_then(|record| {
+                    let mut lines = membership.descriptor().encode();
+                    lines.push(b'\n');
+                    lines.extend(record.encode());
+                    String::from_utf8(lines).ok()
+                });
+                self.observer.record(&address, position as f64, lines.as_deref());
+            }
+            Change::Watched(_) => {
+                let mut invitations = self.engine.pending_invitations();
+                if invitations.any(|invitation| invitation.membership.conversation_id() == id) {
+                    self.observer.invited(&address);
+                }
+            }
+        }
+    }
+}
