@@ -277,6 +277,55 @@ test("a view says that a stranger's quota is used up, and reads on when it is ac
   await reader.when("all posts", ({ isFull, rows }) => !isFull && rows.filter(({ entry }) => entry).length === 4);
 });
 
+test("a row gets the signature of a member who comes late, and the view reads nothing for it or for the post", async (t) => {
+  const store = path.join(folder.path, "late.db");
+  const members = [
+    await open("prompt-a"),
+    await open("prompt-b"),
+    await open("prompt-c"),
+    await open("late", { store }),
+  ];
+  const [author, reader, , late] = members;
+  const group = groupOf(...members);
+  const view = watched(conversation(reader, group));
+  await author.send(group, "one");
+  await view.shows("one certified");
+  await late.settled();
+  await late.close();
+  await view.load();
+  const reads = ["history", "arrivals", "inbox"].map((method) => t.mock.method(reader, method).mock);
+  await author.send(group, "two");
+  const before = await view.shows("one certified", "two certified");
+  assert.equal(before.rows[1].entry.actionSigners.length, 3);
+  await open("late", { store });
+  const { rows } = await view.when(
+    "the fourth member",
+    ({ rows: [, { entry }] }) => entry.actionSigners.length === 4 && entry.durabilitySigners.length === 4,
+  );
+  assert.deepEqual(
+    reads.map((read) => read.callCount()),
+    [0, 0, 0],
+  );
+  assert.deepEqual(rows[1].entry, (await reader.history(group)).entries[1]);
+});
+
+test("an open list shows an invitation that was admitted at once, although no post follows", async () => {
+  const [clerk, ...agents] = await Promise.all(["v", "w", "x", "y", "z"].map((name) => open(`unposted-${name}`)));
+  // No post leaves without the topic's secret, which only the first two members can make. A certificate shows their order.
+  await clerk.send(groupOf(clerk, ...agents), "line up");
+  const [{ actionSigners }] = (await clerk.history(groupOf(clerk, ...agents))).entries;
+  const [first, second, author, reader] = actionSigners.flatMap(({ agent }) =>
+    agents.filter(({ address }) => address === agent),
+  );
+  await reader.settled();
+  await Promise.all([first.close(), second.close()]);
+  const list = watchedList(reader);
+  await list.when("the first group", (lines) => lines.length === 1);
+  await author.send(groupOf(...agents), "hello", { until: "stored" });
+  const [{ isInvitation, last }] = await list.when("the invitation", (lines) => lines.length === 2);
+  assert.deepEqual([isInvitation, last], [true, undefined]);
+});
+
 test("a group has one view, however its address is written", async () => {
   const hank = await open("hank");
   const iris = await open("iris");

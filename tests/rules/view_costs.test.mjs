@@ -4,19 +4,25 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { conversation, conversations } from "../../web-client/ts/app/conversations.ts";
+import { serve } from "../../web-client/ts/app/serve.ts";
 import { SEEN } from "../../web-client/ts/rules/view_keys.ts";
 import { SOON } from "../support/year/checkers.mjs";
 import { Engine } from "../support/year/engine.mjs";
-import { identityOf } from "../support/year/identity.mjs";
+import { identityOf, seedCrypto } from "../support/year/identity.mjs";
 import { Process } from "../support/year/process.mjs";
+import { SECOND } from "../support/year/scheduler.mjs";
 import { World } from "../support/year/world.mjs";
 
-/** A reader who has a conversation of two posts with each of `count` authors. */
-async function readerWith(count) {
+/** A reader who has a conversation of two posts with each of `count` authors. With a `user`, they are her devices. */
+async function readerWith(count, user) {
   const world = new World({ seed: 1, asksAboutNewDevices: false }, { checkers: {} });
+  seedCrypto((bound) => world.time.draw(bound));
   world.limits = { ...world.limits, rowsPerPage: 50, unfinishedPosts: 1_024 };
   const engine = new Engine(world, identityOf("reader"));
-  const authors = Array.from({ length: count }, (_, at) => new Process(new Engine(world, identityOf(`author-${at}`))));
+  const authors = Array.from(
+    { length: count },
+    (_, at) => new Process(new Engine(world, identityOf(`author-${at}`, user))),
+  );
   const post = (author, text) => conversation(author.endpoint, engine.address).send(text);
   const first = new Process(engine);
   conversations(first.endpoint).subscribe(() => undefined);
@@ -73,7 +79,7 @@ test("a start verifies one post for each line, and the open conversation does no
   assert.ok(page.callsBeforeView.filter((operation) => operation === "history").length <= 5);
 });
 
-test("a post that an open page reads is verified once, and its acknowledgment is the only write", async () => {
+test("a post that an open page reads costs only its acknowledgment", async () => {
   const { world, engine, authors, post } = await readerWith(3);
   const page = openPage(engine, authors[0]);
   void post(authors[0], "to the top");
@@ -86,7 +92,58 @@ test("a post that an open page reads is verified once, and its acknowledgment is
     [page.view.get().rows.at(-1).text, last.text, last.status, unread],
     ["news", "news", "certified", 0],
   );
-  assert.deepEqual(page.taken(), { verifiedPosts: 1, history: 1, arrivals: 1, peekPage: 1, acknowledge: 1 });
+  assert.deepEqual(page.taken(), { verifiedPosts: 0, acknowledge: 1 });
+});
+
+test("a device's post also costs the mark that it has counted, and no read", async () => {
+  const { world, engine, authors, post } = await readerWith(1, "user:ann");
+  const page = openPage(engine, authors[0]);
+  for (const text of ["to the top", "news"]) {
+    page.taken();
+    void post(authors[0], text);
+    await world.pass(5 * SECOND);
+  }
+  const { from, text, status } = page.view.get().rows.at(-1);
+  assert.deepEqual([from, text, status], ["user:ann", "news", "certified"]);
+  assert.deepEqual(page.taken(), { verifiedPosts: 0, acknowledge: 1, writeValue: 1 });
+});
+
+test("a tab that has missed a post is right after the next one, and after a change of the owner", async () => {
+  const { world, engine, authors, post } = await readerWith(1);
+  const process = new Process(engine);
+  const view = conversation(process.endpoint, authors[0].endpoint.address);
+  const list = conversations(process.endpoint);
+  for (const live of [view, list]) live.subscribe(() => undefined);
+  const shownAfter = async (text) => {
+    void post(authors[0], text);
+    await world.pass(SOON);
+    const [{ last, unread }] = list.get().conversations;
+    return [
+      view
+        .get()
+        .rows.filter(({ isUnread }) => isUnread)
+        .map((row) => row.text)
+        .join(""),
+      last.text,
+      unread,
+    ];
+  };
+  await shownAfter("a");
+  process.isDeaf = true;
+  assert.deepEqual(await shownAfter("b"), ["a", "a", 1]);
+  process.isDeaf = false;
+  assert.deepEqual(await shownAfter("c"), ["abc", "c", 3]);
+  process.missEvents(SOON / 2);
+  assert.deepEqual(await shownAfter("d"), ["abcd", "d", 4]);
+  assert.deepEqual(await shownAfter("e"), ["abcde", "e", 5]);
+});
+
+test("an agent that only serves asks for no events for views", async () => {
+  const { world, engine, authors, post } = await readerWith(1);
+  void serve(new Process(engine).endpoint, () => "pong");
+  void post(authors[0], "ping");
+  await world.pass(SOON);
+  assert.deepEqual([engine.storedAt(authors[0].endpoint.address).certified, engine.hasViews], [4, false]);
 });
 
 test("a post that was read stays read if its author leaves before it is certified", async () => {

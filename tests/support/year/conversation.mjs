@@ -167,6 +167,7 @@ class Side {
     if (this.phase === "unknown") {
       this.phase = "invited";
       this.review();
+      if (this.engine.contacts.isInvitation(this)) this.engine.tellViews(this, "invitation");
     }
     if (!topic.hasSecret && this.verdict === "read" && topic.sides.indexOf(this) < 2) hasNews = topic.hasSecret = true;
     if (topic.hasSecret && this.#publish()) hasNews = true;
@@ -203,7 +204,9 @@ class Side {
 
   #certify(post) {
     const { engine, address } = this;
-    this.certified += 1;
+    const position = this.certified++;
+    const page = this.page({ start: { position }, limit: 1 });
+    engine.tellViews(this, "record", { position, entry: page.slice(page.indexOf("\n") + 1) });
     this.unfinished.delete(post);
     if (post.author !== engine.address) engine.deliver(post, this);
     this.#report(post, "certified");
@@ -264,6 +267,8 @@ class Side {
     const countOf = (progress) => progress.signedBy.length + progress.storedBy.length;
     const progress = { stage, signedBy, storedBy };
     if (before?.stage === stage && countOf(before) === countOf(progress)) return;
+    if (before === undefined && post.author !== this.engine.address)
+      this.engine.tellViews(this, "arrival", { hash: post.hash, at: 0 });
     this.open.set(post, progress);
     this.changedAt = this.engine.world.time.now;
     this.#emitPost(post, progress);

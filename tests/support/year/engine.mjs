@@ -30,6 +30,8 @@ export class Engine {
   onlineSince = Infinity;
   /** How many calls it has got. */
   calls = 0;
+  /** Whether a process has asked for view events since the engine started. */
+  hasViews = false;
   #hasNetwork = true;
   #isReportDue = false;
   #sequence = 0;
@@ -57,6 +59,7 @@ export class Engine {
   attach(process) {
     if (this.processes.size === 0) {
       this.live = new LiveState();
+      this.hasViews = false;
       this.#emitConnection("connecting");
       for (const side of this.sides.values()) side.reportAll();
       this.#reportOpened();
@@ -111,6 +114,12 @@ export class Engine {
   emit(event) {
     const events = this.live.take(event);
     for (const process of this.processes) process.notify(events);
+  }
+
+  /** Sends a `ViewEvent` of `owner/messages.ts`. */
+  tellViews({ address }, stored, fields) {
+    if (!this.hasViews) return;
+    for (const process of this.processes) process.notify([{ kind: "view", address, stored, ...fields }]);
   }
 
   /** The other members at an address. Like the real engine, it adds itself to a group. */
@@ -208,6 +217,7 @@ export class Engine {
   deliver(post, side) {
     const id = String((this.#sequence += 1));
     this.inbox.set(id, { id, post, side });
+    this.tellViews(side, "delivery", { id, sequence: Number(id), author: post.author, hash: post.hash });
     for (const resume of this.#waitingForDelivery.splice(0)) resume();
   }
 
@@ -280,6 +290,7 @@ export const OPERATIONS = {
     engine.emit({ kind: "acknowledgment", id });
   },
   forget: (engine, agent, bars) => engine.forget(agent, bars),
+  startViewEvents: (engine) => void (engine.hasViews = true),
   arrivals: (_engine, _address, hashes) => hashes.map(() => 0),
   readValue: ({ database }, key) => readValue(database, key),
   listValues: ({ database }, ...page) => listValues(database, ...page),

@@ -52,7 +52,7 @@ export const MISTAKES = {
     right: "maxAgeMs = LIST_AGE_MS_MAX",
     wrong: "maxAgeMs = Infinity",
     foundBy: "the handler gets nothing from a retired or unaccepted device",
-    seed: 4,
+    seed: 8,
   },
   "a-former-store-stays": {
     file: "web-client/ts/cloudflare/upkeep.ts",
@@ -97,9 +97,16 @@ export const MISTAKES = {
     seed: 1,
   },
   "a-view-misses-a-certification": {
-    file: "web-client/ts/conversations/views.ts",
-    right: 'case "post":',
-    wrong: 'case "post": return event.storedBy.length > 0 ? undefined : only(event.address);',
+    file: "web-client/ts/conversations/loader.ts",
+    right: "else this.#pages.update(change.entry);",
+    wrong: "",
+    foundBy: "a view shows what the export has",
+    seed: 1,
+  },
+  "a-view-ignores-that-it-missed-events": {
+    file: "web-client/ts/conversations/catalog.ts",
+    right: ' || event.kind === "missed"',
+    wrong: "",
     foundBy: "a view shows what the export has",
     seed: 1,
   },
@@ -112,8 +119,8 @@ export const MISTAKES = {
   },
   "an-older-page-leaves-a-gap": {
     file: "web-client/ts/conversations/page_cache.ts",
-    right: "this.#readRange(window.start, first)",
-    wrong: "this.#readRange(window.start, kept.length > 0 ? first - 1 : first)",
+    right: "this.#readRange(source, window.start, first)",
+    wrong: "this.#readRange(source, window.start, kept.length > 0 ? first - 1 : first)",
     foundBy: "a view shows what the export has",
     seed: 1,
   },
@@ -133,7 +140,7 @@ export const MISTAKES = {
   },
   "a-line-stays-cached": {
     file: "web-client/ts/conversations/lines.ts",
-    right: "if (affected(address)) line.invalidate();",
+    right: "if (affected(address)) line.invalidate(change);",
     wrong: ";",
     foundBy: "the list agrees with the conversations",
     seed: 1,
@@ -164,7 +171,7 @@ export const MISTAKES = {
     right: "return isOwn && ",
     wrong: "return false && ",
     foundBy: "the list agrees with the conversations",
-    seed: 1,
+    seed: 2,
   },
   "an-unsent-post-has-no-row": {
     file: "web-client/ts/conversations/loader.ts",

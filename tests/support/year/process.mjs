@@ -12,7 +12,7 @@ import { OPERATIONS } from "./engine.mjs";
 /** These wait for the disk. */
 const WRITES = new Set(["writeValue", "send", "sendOnce", "acknowledge", "choose", "forget"]);
 /** These touch neither the store nor the network, so their order does not matter. */
-const PURE = new Set(["arrivals", "announceSends", "holdSends", "drain"]);
+const PURE = new Set(["arrivals", "startViewEvents", "announceSends", "holdSends", "drain"]);
 
 export class Process {
   /** `running`, `closed` or `crashed`. */
@@ -21,6 +21,8 @@ export class Process {
   writesLeft = Infinity;
   /** The functions that cancel its timers. */
   timers = new Set();
+  /** Whether it gets no events. */
+  isDeaf = false;
   #engine;
   #time;
   #watchers = new Set();
@@ -95,12 +97,28 @@ export class Process {
   }
 
   watch(watcher) {
-    watcher([BEGIN, { kind: "role", role: "owner" }, ...this.#engine.live.current()]);
+    watcher(this.#firstEvents());
     this.#watchers.add(watcher);
     return () => this.#watchers.delete(watcher);
   }
 
+  #firstEvents() {
+    return [BEGIN, { kind: "role", role: "owner" }, ...this.#engine.live.current()];
+  }
+
+  /** Gets no events for this long. Then it watches a new owner of the store, which knows nothing of the views. */
+  missEvents(ms) {
+    this.isDeaf = true;
+    this.#time.after(ms, () => {
+      if (!this.isRunning) return;
+      this.isDeaf = false;
+      this.#engine.hasViews = false;
+      for (const process of this.#engine.processes) process.notify(this.#firstEvents());
+    });
+  }
+
   notify(events) {
+    if (this.isDeaf) return;
     for (const watcher of this.#watchers) watcher(events);
   }
 

@@ -203,8 +203,7 @@ function* problemsOfLine(world, side, line) {
   if (side.isDirect && contacts.blocks(side)) {
     if (line !== undefined) yield "is there, although it is blocked";
   } else if (line === undefined) {
-    // An invitation that is admitted at once has no event, so an open list may learn of it only with its first post.
-    if (last !== undefined || (isInvitation && side.verdict === "waits")) yield "is missing";
+    if (last !== undefined || isInvitation) yield "is missing";
   } else {
     if (line.last?.hash !== last?.hash) yield `ends with "${line.last?.text.slice(0, 80)}"`;
     if (!mayBeUnread(world, side, line.unread)) yield `counts ${line.unread} unread posts`;

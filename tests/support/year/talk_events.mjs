@@ -70,7 +70,7 @@ export const TALK_EVENTS = {
     }),
   ],
 
-  /** Two people are at their desks, and their posts cross. One may leave before the last post, and be retired then. */
+  /** Two people are at their desks, and their posts cross. In a long chat, one tab misses events. One may leave before the last post, and be retired then. */
   chat: [
     2,
     {
@@ -85,6 +85,7 @@ export const TALK_EVENTS = {
       // The app keeps one address, and gives it to both.
       const address = `group:${devices.map(({ engine }) => engine.identity.agentName).sort()}`;
       for (let turn = 0; turn < turns; turn++) {
+        if (turn === 3 && devices[0].isOpen) devices[0].page.process.missEvents(SECOND);
         for (const { page } of devices.filter(({ isOpen }) => isOpen)) {
           void page.showList();
           void page.write(address);

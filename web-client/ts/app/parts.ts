@@ -7,13 +7,14 @@ import type { Endpoint } from "../endpoint/endpoint.js";
 import { invalidOptions } from "../rules/errors.js";
 import { Catalog } from "../conversations/catalog.js";
 import { Changes } from "../conversations/changes.js";
-import { Histories } from "../conversations/histories.js";
 import { People } from "../conversations/people.js";
+import { sourcesOf } from "../conversations/source.js";
 import { Unread } from "../conversations/unread.js";
 import { Views } from "../conversations/views.js";
 import { PostReader } from "../endpoint/posts/reader.js";
 import { Directory } from "../users/directory.js";
 import { Judge } from "../users/judge.js";
+import { ValueCache } from "../users/value_cache.js";
 
 /** The parts of one endpoint. */
 export interface ClientParts {
@@ -43,15 +44,16 @@ function startParts(endpoint: Endpoint): ClientParts {
   const closing = new AbortController();
   const closed = closing.signal;
   const reader = new PostReader(endpoint);
-  const directory = new Directory(endpoint, closed);
-  const judge = new Judge(endpoint, directory);
+  const cache = new ValueCache(endpoint);
+  const directory = new Directory(endpoint, cache, closed);
+  const judge = new Judge(endpoint, directory, cache);
 
   const changes = new Changes();
   const catalog = new Catalog(endpoint, changes);
-  const histories = new Histories(endpoint);
   const people = new People(endpoint, directory, judge, changes);
   const unread = new Unread(endpoint, reader, changes);
-  const views = new Views({ endpoint, directory, changes, catalog, histories, people, unread, closed });
+  const sources = sourcesOf({ endpoint, changes, catalog, people, unread });
+  const views = new Views({ endpoint, directory, changes, catalog, sources, people, unread, closed });
 
   void endpoint.closed.then(() => closing.abort());
   people.start();

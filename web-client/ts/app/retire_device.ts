@@ -34,7 +34,7 @@ export async function retireDevice(
   checkUser(user);
   if (!looksLikeDevice(agent)) throw new ConclaveError("not-found", `${agent} is no device`);
   const { directory } = partsOf(endpoint);
-  await abortable(Promise.resolve(endpoint.early?.opened), options.signal);
+  await abortable(endpoint.opened, options.signal);
   // The deployment serves no call of a retired device, so it could not send its posts or end its pushes afterwards.
   const { push, connection } = endpoint.state;
   const retire = () => directory.retire(user, agent, options.signal);

@@ -3,6 +3,7 @@
  * change seldom, and each read returns them all, so this file caches them.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
+import type { ViewEvent } from "../owner/messages.js";
 import type { EndpointEvent } from "../rules/events.js";
 import type { Address, AgentAddress, Invitation } from "../rules/types.js";
 import { CoalescingTask } from "../rules/util/coalescing_task.js";
@@ -14,8 +15,6 @@ export interface Listing {
   readonly posts: ReadonlyMap<Address, number>;
   readonly invitations: ReadonlyMap<Address, Invitation>;
   readonly blocked: readonly AgentAddress[];
-  /** Whether the store's check is still running. Only certified posts can be read then, and strangers and blocks are left out. */
-  readonly isEarly: boolean;
 }
 
 function differs(before: Listing, after: Listing, address: Address): boolean {
@@ -28,9 +27,9 @@ function differs(before: Listing, after: Listing, address: Address): boolean {
 }
 
 async function listingOf(endpoint: Endpoint): Promise<Listing> {
-  const { early } = endpoint;
-  if (early?.phase === "checking") return { posts: early.posts, invitations: new Map(), blocked: [], isEarly: true };
-  const [conversations, invitations, contacts] = await Promise.all([
+  const [, conversations, invitations, contacts] = await Promise.all([
+    // Every view waits for this read, also after missed events. So whatever it reads afterwards is kept current.
+    endpoint.startViewEvents(),
     endpoint.conversations(),
     endpoint.invitations(),
     endpoint.contacts(),
@@ -39,7 +38,6 @@ async function listingOf(endpoint: Endpoint): Promise<Listing> {
     posts: new Map(conversations.map(({ address, posts }) => [address, posts])),
     invitations: new Map(invitations.map((invitation) => [invitation.address, invitation])),
     blocked: contacts.flatMap(({ agent, standing }) => (standing === "blocked" ? [agent] : [])),
-    isEarly: false,
   };
 }
 
@@ -63,14 +61,7 @@ export class Catalog {
   async get(): Promise<Listing> {
     await this.#reads.idle();
     const listing = this.#phase === "current" ? this.#listing : undefined;
-    const isOver = listing?.isEarly && this.#endpoint.early?.phase !== "checking";
-    return listing && !isOver ? listing : this.#reads.run();
-  }
-
-  /** Like `get`, but waits until the endpoint is open, so the listing is never early. */
-  async whole(): Promise<Listing> {
-    await this.#endpoint.early?.opened;
-    return this.get();
+    return listing ?? this.#reads.run();
   }
 
   /** Reads the store again, and reports the conversations that differ. The next `get` repeats a read that has failed. */
@@ -79,11 +70,12 @@ export class Catalog {
   }
 
   /** Refreshes the listing if this event of the endpoint has made it out of date. */
-  take(event: EndpointEvent): void {
+  take(event: EndpointEvent | ViewEvent): void {
     if (this.#phase !== "unused" && this.#isOutdatedBy(event)) void this.refresh();
   }
 
-  #isOutdatedBy(event: EndpointEvent): boolean {
+  #isOutdatedBy(event: EndpointEvent | ViewEvent): boolean {
+    if (event.kind === "view") return event.stored === "invitation" && !this.#listing?.invitations.has(event.address);
     if (event.kind === "contacts" || event.kind === "invitation" || event.kind === "missed") return true;
     if (event.kind !== "post" && event.kind !== "conversation") return false;
     if (!this.#listing?.posts.has(event.address)) return true;
@@ -98,7 +90,7 @@ export class Catalog {
     const after = await listingOf(this.#endpoint);
     this.#listing = after;
     this.#phase = "current";
-    if (before !== undefined) this.#changes.report((address) => differs(before, after, address), "history");
+    if (before !== undefined) this.#changes.report((address) => differs(before, after, address), "unknown");
     return after;
   }
 }

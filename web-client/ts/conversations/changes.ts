@@ -1,10 +1,8 @@
 /**
  * A page can show many conversations, and one new post must not make it read them all again. So this file tells each watcher which
  * conversations an event concerns.
- *
- * An event only causes a read, and is never applied to the data that a page shows. So a tab that has missed events is right again after the
- * next one.
  */
+import type { ViewEvent } from "../owner/messages.js";
 import type { Address } from "../rules/types.js";
 
 /** Selects the conversations that may have changed. */
@@ -17,12 +15,12 @@ export function only(changed: Address): Affected {
 }
 
 /**
- * - `history`: the certified posts and their deliveries may have changed, so both must be read from the store again.
- * - `status`: only something else has changed, such as an uncertified post, a member or what is unread.
+ * What has happened to a history: the event that says so, or `unknown` if it must be read from the store again. It is absent if only
+ * something else has changed, such as an uncertified post, a member or what is unread.
  */
-export type Extent = "history" | "status";
+export type HistoryChange = ViewEvent | "unknown";
 
-type Watcher = (affected: Affected, extent: Extent) => void;
+type Watcher = (affected: Affected, change: HistoryChange | undefined) => void;
 
 export class Changes {
   readonly #watchers = new Set<Watcher>();
@@ -33,7 +31,7 @@ export class Changes {
     return () => void this.#watchers.delete(watcher);
   }
 
-  report(affected: Affected, extent: Extent = "status"): void {
-    for (const watcher of this.#watchers) watcher(affected, extent);
+  report(affected: Affected, change?: HistoryChange): void {
+    for (const watcher of this.#watchers) watcher(affected, change);
   }
 }

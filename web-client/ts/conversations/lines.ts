@@ -8,13 +8,14 @@ import { CoalescingTask } from "../rules/util/coalescing_task.js";
 import { inParallel } from "../rules/util/in_parallel.js";
 import { LATEST, latestKey } from "../rules/view_keys.js";
 import type { Listing } from "./catalog.js";
-import type { Affected } from "./changes.js";
+import type { Affected, HistoryChange } from "./changes.js";
+import { ConversationLoader, type LoadedConversation } from "./loader.js";
 import { addressesOf } from "./rules/address.js";
 import { decidesLast, isReproducible, lastOf, type Latest, latestAfter, sortingTime } from "./rules/list.js";
 import { isOwn, partiesOf } from "./rules/membership.js";
 import type { ConversationSummary, Row } from "./rules/types.js";
 import type { Services } from "./services.js";
-import { type Reading, Timeline } from "./loader.js";
+import type { Source } from "./source.js";
 
 /** How many posts are read if the last one is hidden, because its device waits to be accepted. */
 const LAST_POSTS = 4;
@@ -26,15 +27,15 @@ export class Lines {
   readonly #lines = new Map<Address, Line>();
   /** The stored positions by their keys, as they were at the first read. */
   #stored: ReadonlyMap<string, Latest> | undefined;
-  /** Whether the lines were read before the store's check had ended. */
-  #areEarly = false;
+  /** The source of the lines. */
+  #source: Source | undefined;
 
   constructor(services: Services) {
     this.#services = services;
   }
 
-  invalidate(affected: Affected): void {
-    for (const [address, line] of this.#lines) if (affected(address)) line.invalidate();
+  invalidate(affected: Affected, change: HistoryChange | undefined): void {
+    for (const [address, line] of this.#lines) if (affected(address)) line.invalidate(change);
   }
 
   /** Returns the first `limit` summaries, and reads no others. Calls `onProgress` with those so far, after each. */
@@ -42,7 +43,9 @@ export class Lines {
     limit: number,
     onProgress: (summaries: readonly ConversationSummary[]) => void,
   ): Promise<readonly ConversationSummary[]> {
-    const sorted = await this.#sortedLines();
+    const { sources } = this.#services;
+    const source = sources.current();
+    const sorted = await this.#sortedLines(source);
     const summaries: ConversationSummary[] = [];
     for (const [at, line] of sorted.entries()) {
       const wanted = limit - summaries.length;
@@ -54,18 +57,17 @@ export class Lines {
       onProgress(summaries);
     }
     // The lines that come later may be all that there are.
-    if (summaries.length === 0 && this.#areEarly)
-      return this.#services.catalog.whole().then(() => this.read(limit, onProgress));
+    if (summaries.length === 0 && source !== (await sources.complete())) return this.read(limit, onProgress);
     // A conversation that was forgotten meanwhile must turn stale first.
-    await this.#services.catalog.get();
+    await sources.current().listing();
     // Every start reads the first line anyway. So the posts of a conversation that stays on top cost no write.
     for (const line of sorted.slice(1)) if (line.hasUnstoredPosition) await line.storePosition();
     return summaries;
   }
 
-  async #sortedLines(): Promise<Line[]> {
-    const listing = await this.#services.catalog.get();
-    const lines = await this.#linesOf(listing);
+  async #sortedLines(source: Source): Promise<Line[]> {
+    const listing = await source.listing();
+    const lines = await this.#linesOf(source, listing);
     // A new line may wait for the Registry, and strangers choose how many there are.
     await inParallel(lines.filter(({ isPlaced }) => !isPlaced).values(), (line) => line.summary());
     const timeOf = ({ latest, address }: Line): number => sortingTime(latest, listing.invitations.has(address));
@@ -75,12 +77,12 @@ export class Lines {
   }
 
   /** Adds the lines of new conversations, and drops those of forgotten ones. */
-  async #linesOf({ posts, invitations, isEarly }: Listing): Promise<Line[]> {
+  async #linesOf(source: Source, { posts, invitations }: Listing): Promise<Line[]> {
     const { endpoint } = this.#services;
     const stored = (this.#stored ??= new Map(await endpoint.values.list<Latest>(LATEST)));
-    // Early lines were placed without their uncertified posts. New ones begin at the stored positions again.
-    if (this.#areEarly && !isEarly) this.#lines.clear();
-    this.#areEarly = isEarly;
+    // The last source may have placed its lines without their uncertified posts. New ones begin at the stored positions again.
+    if (source !== this.#source) this.#lines.clear();
+    this.#source = source;
     // The conversations with uncertified posts.
     const busy = new Set(endpoint.state.posts.map(({ address }) => address));
     const addresses = new Set([...posts.keys(), ...invitations.keys(), ...busy]);
@@ -88,7 +90,7 @@ export class Lines {
     for (const address of addresses) {
       if (this.#lines.has(address)) continue;
       const latest = stored.get(latestKey(address));
-      const line = new Line(this.#services, address, latest);
+      const line = new Line(this.#services, source, address, latest);
       if (busy.has(address) || (latest?.posts ?? 0) !== (posts.get(address) ?? 0)) line.invalidate();
       this.#lines.set(address, line);
     }
@@ -100,8 +102,8 @@ export class Lines {
 class Line {
   readonly address: Address;
   readonly #services: Services;
-  readonly #lastPost: Timeline;
-  readonly #lastPosts: Timeline;
+  readonly #source: Source;
+  readonly #loader: ConversationLoader;
   readonly #reads = new CoalescingTask(() => this.#read());
   /** The line's position in the list. */
   #latest: Latest | undefined;
@@ -115,15 +117,16 @@ class Line {
   #state: "placed" | "stale" | { readonly summary: Promise<ConversationSummary | undefined>; isRead: boolean } =
     "placed";
 
-  constructor(services: Services, address: Address, latest: Latest | undefined) {
+  constructor(services: Services, source: Source, address: Address, latest: Latest | undefined) {
     this.address = address;
     this.#services = services;
-    this.#lastPost = new Timeline(services, address, 1);
-    this.#lastPosts = new Timeline(services, address, LAST_POSTS);
+    this.#source = source;
+    this.#loader = new ConversationLoader(services, address, 1);
     this.#latest = latest;
   }
 
-  invalidate(): void {
+  invalidate(change?: HistoryChange): void {
+    this.#loader.take(change);
     this.#state = "stale";
   }
 
@@ -159,47 +162,50 @@ class Line {
   }
 
   async #read(): Promise<ConversationSummary | undefined> {
-    const { endpoint, catalog, people } = this.#services;
+    const { endpoint, people } = this.#services;
     const { address } = this;
-    const { invitations, blocked, isEarly } = await catalog.get();
-    if (isEarly && !(await people.areStoredAsOk(address))) return undefined;
+    const { invitations, blocked } = await this.#source.listing();
+    if (!(await this.#source.canShow(address))) return undefined;
     if (await people.isBlocked(address, blocked)) return undefined;
     // One damaged history must not hide the other conversations. Its own view reports the error.
-    const reading = await this.#lastPost
-      .read("newest")
-      .then((short) => (decidesLast(short) ? short : this.#lastPosts.read("newest")))
-      .catch((thrown: unknown) => {
-        // A refused store is the whole list's failure.
-        if (endpoint.early?.phase === "refused") throw thrown;
-        return endpoint.log.onFailure("reading a conversation", { conversation: address })(thrown);
-      });
+    const loaded = await this.#load().catch(async (thrown: unknown) => {
+      // A refused store is the whole list's failure.
+      await endpoint.opened;
+      return endpoint.log.onFailure("reading a conversation", { conversation: address })(thrown);
+    });
     // Estimate: it only chooses what is shown.
-    const last = reading && lastOf(reading.rows, endpoint.now());
+    const last = loaded && lastOf(loaded.rows, endpoint.now());
     // A post of a preview has no time of arrival yet.
-    if (reading !== undefined && !reading.hasPreview) await this.#place(reading, last);
-    const members = reading?.members ?? (await people.membersOf(address));
+    if (loaded !== undefined && !loaded.hasPreview) await this.#place(loaded, last);
+    const members = loaded?.members ?? (await people.membersOf(address));
     const others = members.filter((member) => !isOwn(member, endpoint));
     if (others.length === 0) return undefined;
     return {
       ...addressesOf(address, endpoint.address),
       members: partiesOf(others),
       last,
-      unread: reading?.unread ?? 0,
+      unread: loaded?.unread ?? 0,
       isInvitation: invitations.has(address),
-      isEnded: reading?.isEnded ?? false,
+      isEnded: loaded?.isEnded ?? false,
     };
   }
 
+  async #load(): Promise<LoadedConversation> {
+    const short = await this.#loader.read(this.#source, "newest");
+    if (decidesLast(short)) return short;
+    return new ConversationLoader(this.#services, this.address, LAST_POSTS).read(this.#source, "newest");
+  }
+
   /** Computes the line's position, and stores it at once if a later start could not compute it again. */
-  async #place({ rows, total, isEarly }: Reading, last: Row | undefined): Promise<void> {
+  async #place({ rows, total }: LoadedConversation, last: Row | undefined): Promise<void> {
     const { endpoint } = this.#services;
     // Estimate: it only orders the list, which must not wait for the deployment.
     const after = (before: Latest | undefined) => latestAfter(before, last, total, endpoint.now());
     const latest = after(this.#latest);
     const isChanged = latest.hash !== (this.#latest?.hash ?? null) || latest.posts !== (this.#latest?.posts ?? 0);
     this.#latest = latest;
-    // The conversation may have been forgotten while it was read. An early write would wait for the engine.
-    if (rows.length === 0 || isEarly) this.#unstored = undefined;
+    // The conversation may have been forgotten while it was read.
+    if (rows.length === 0) this.#unstored = undefined;
     else if (isChanged) this.#unstored = after;
     if (!isReproducible(latest, last)) await this.storePosition();
   }
@@ -214,8 +220,8 @@ class Line {
     this.#unstored = undefined;
     if (directory.isOfErased(this.address) || endpoint.state.connection.isReadOnly) return;
     // Another tab may have had the post first.
-    const stored = await endpoint.values
-      .update<Latest>(latestKey(this.address), after)
+    const stored = await this.#source
+      .storePosition(this.address, after)
       .catch(endpoint.log.onFailure("storing the order of the list"));
     if (this.#latest === latest) this.#latest = stored ?? latest;
   }

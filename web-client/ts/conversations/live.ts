@@ -48,8 +48,15 @@ export function keepUnchanged<T>(previous: unknown, next: T): T {
 }
 
 function keepItems(previous: readonly unknown[], next: readonly unknown[]): readonly unknown[] {
-  const earlier = new Map(previous.map((item, at) => [identityOf(item) ?? at, item]));
-  const kept = next.map((item, at) => keepUnchanged(earlier.get(identityOf(item) ?? at), item));
+  // Most items of a long list stay where they are, and need no index.
+  let earlier: Map<unknown, unknown> | undefined;
+  const kept = next.map((item, at) => {
+    if (item === previous[at]) return item;
+    const identity = identityOf(item);
+    if (identity === undefined || identity === identityOf(previous[at])) return keepUnchanged(previous[at], item);
+    earlier ??= new Map(previous.slice(at).map((moved) => [identityOf(moved), moved]));
+    return keepUnchanged(earlier.get(identity), item);
+  });
   const equals = (other: readonly unknown[]): boolean =>
     other.length === kept.length && kept.every((item, at) => other[at] === item);
   return [previous, next].find(equals) ?? kept;

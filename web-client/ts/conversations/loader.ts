@@ -4,20 +4,24 @@
  */
 import type { PostEvent } from "../rules/events.js";
 import type { Address } from "../rules/types.js";
+import { commonPrefixLength } from "../rules/util/common_prefix.js";
+import type { HistoryChange } from "./changes.js";
 import { PageCache } from "./page_cache.js";
 import { endingOf, type Member } from "./rules/membership.js";
-import { inOrder, rowsOf, type ShownPost, uncertifiedIn } from "./rules/rows.js";
+import { RowCache } from "./rules/row_cache.js";
+import { inOrder, type ShownPost, uncertifiedIn } from "./rules/rows.js";
 import type { Row } from "./rules/types.js";
-import { readable, type ReadMarks, unreadOf } from "./rules/unread.js";
+import { readable, unreadOf } from "./rules/unread.js";
 import type { Move } from "./rules/window.js";
 import type { Services } from "./services.js";
+import type { Source } from "./source.js";
 import type { Unacknowledged } from "./unread.js";
 
-/** Only the store's check finds the inbox. */
-const NO_MARKS: ReadMarks<Unacknowledged> = { deliveries: [], seen: /* @__PURE__ */ new Set() };
+/** How many times of arrival are kept beyond those of the loaded posts. */
+const SPARE_ARRIVALS = 64;
 
 /** A conversation at one moment. */
-export interface Reading {
+export interface LoadedConversation {
   readonly rows: readonly Row[];
   readonly hasOlder: boolean;
   readonly hasNewer: boolean;
@@ -27,59 +31,73 @@ export interface Reading {
   readonly pending: readonly PostEvent[];
   /** Whether the last rows are newer than posts that the endpoint has not read yet. */
   readonly hasPreview: boolean;
-  /** Whether the store's check was still running. Nothing is unread then. */
-  readonly isEarly: boolean;
+  readonly source: Source;
   readonly members: readonly Member[];
   /** Whether retirements keep this agent from seeing another post certified. */
   readonly isEnded: boolean;
   readonly unread: number;
-  /** The entries of the inbox that `markRead` may acknowledge, oldest first. None is newer than the history of this reading. */
+  /** The entries of the inbox that `markRead` may acknowledge, oldest first. None is newer than the loaded history. */
   readonly deliveries: readonly Unacknowledged[];
 }
 
-export class Timeline {
+export class ConversationLoader {
   readonly #services: Services;
   readonly #address: Address;
   readonly #pages: PageCache;
-  /** The answers of `Endpoint.arrivals` for the posts of the last read that has lacked one. A time is stored with its post, so none changes later. */
-  #arrivals: ReadonlyMap<string, number> = new Map();
+  readonly #rows = new RowCache();
+  /** When the backend got each post, by its hash; 0 if the store does not know. A time is stored with its post, so none changes later. */
+  #arrivals = new Map<string, number>();
+  /** The source of the last read, and the posts whose times it has looked up. */
+  #last: { readonly source: Source; readonly posts: readonly ShownPost[] } | undefined;
 
   constructor(services: Services, address: Address, pageSize: number) {
     this.#services = services;
     this.#address = address;
-    this.#pages = new PageCache(services.histories, address, pageSize);
+    this.#pages = new PageCache(address, pageSize);
+  }
+
+  /** Pass it every change of this conversation, or `unknown` after a time in which you have not. */
+  take(change: HistoryChange | undefined): void {
+    if (change === "unknown") this.#pages.invalidate();
+    else if (change?.stored === "arrival") this.#takeArrival(change.hash, change.at);
+    else if (change?.stored === "record") {
+      if (change.entry === undefined) this.#pages.invalidate();
+      else this.#pages.update(change.entry);
+    }
   }
 
   /** Make one call at a time. */
-  async read(move: Move): Promise<Reading> {
-    const { endpoint, catalog, people } = this.#services;
+  async read(source: Source, move: Move): Promise<LoadedConversation> {
+    const { endpoint, people } = this.#services;
     const address = this.#address;
-    const listing = await catalog.get();
-    const listed = listing.posts.get(address) ?? 0;
+    const listed = (await source.listing()).posts.get(address) ?? 0;
+    if (source !== this.#last?.source) this.#pages.invalidate();
     // In this order, a post that is certified meanwhile is found twice, and not lost.
     const { pending, preview } = uncertifiedIn(endpoint.state, address);
     const uncertified = [...pending, ...preview];
-    const marks = listing.isEarly ? NO_MARKS : await this.#services.unread.marksOf(address, uncertified.length > 0);
-    const { entries, total, window } = await this.#pages.read(move, listed);
+    const marks = await source.marksOf(address, uncertified.length > 0);
+    const { entries, total, window } = await this.#pages.read(source, move, listed);
     const hasNewer = window.end < total;
     const members = await people.membersOf(address);
     // A device may be accepted during this read. Its rows and their unread count must appear in the same snapshot.
     const posts = readable(inOrder(entries, hasNewer ? [] : uncertified), members);
-    const checks = await people.check(address, posts);
+    const checks = await source.check(address, posts);
     // A post of the preview is not stored yet, so its time comes later.
-    const arrivals = await this.#arrivalsOf(posts.filter((post) => !preview.some((unread) => unread === post)));
+    const stored = preview.length === 0 ? posts : posts.filter((post) => !preview.some((unread) => unread === post));
+    await this.#readArrivals(stored);
+    this.#last = { source, posts: stored };
     // `Endpoint.forget` deletes deliveries without an event for each.
     const deliveries = total === 0 ? [] : readable(marks.deliveries, members);
     const unread = unreadOf({ ...marks, deliveries }, uncertified, members, endpoint);
     const ending = endingOf(members, endpoint.address, total)?.message;
     return {
-      rows: rowsOf(posts, { viewer: endpoint, members, ending, checks, unread, arrivals }),
+      rows: this.#rows.rowsOf(posts, { viewer: endpoint, members, ending, checks, unread, arrivals: this.#arrivals }),
       hasOlder: window.start > 0,
       hasNewer,
       total,
       pending,
       hasPreview: preview.length > 0,
-      isEarly: listing.isEarly,
+      source,
       members,
       isEnded: ending !== undefined,
       unread: unread.size,
@@ -87,14 +105,22 @@ export class Timeline {
     };
   }
 
-  async #arrivalsOf(posts: readonly ShownPost[]): Promise<ReadonlyMap<string, number>> {
-    const { endpoint, histories } = this.#services;
-    const hashes = posts.flatMap(({ author, hash }) => (author === endpoint.address ? [] : hash));
-    const missing = hashes.filter((hash) => !this.#arrivals.has(hash));
-    if (missing.length === 0) return this.#arrivals;
-    const times = await histories.arrivals(this.#address, missing);
-    const read = new Map(missing.map((hash, index) => [hash, times[index]]));
-    this.#arrivals = new Map(hashes.map((hash) => [hash, read.get(hash) ?? this.#arrivals.get(hash) ?? 0]));
-    return this.#arrivals;
+  /** A time that finds no room is read when it is needed. */
+  #takeArrival(hash: string, at: number): void {
+    const hasRoom = this.#arrivals.size < (this.#last?.posts.length ?? 0) + SPARE_ARRIVALS;
+    if (hasRoom && !this.#arrivals.has(hash)) this.#arrivals.set(hash, at);
+  }
+
+  /** Reads the times that no event has brought. Now and then, it drops those of posts that are no longer loaded. */
+  async #readArrivals(posts: readonly ShownPost[]): Promise<void> {
+    const { endpoint } = this.#services;
+    const added = posts.slice(commonPrefixLength(this.#last?.posts ?? [], posts));
+    const missing = added.flatMap(({ author, hash }) =>
+      author === endpoint.address || this.#arrivals.has(hash) ? [] : hash,
+    );
+    const times = missing.length > 0 ? await endpoint.arrivals(this.#address, missing) : [];
+    for (const [index, hash] of missing.entries()) this.#arrivals.set(hash, times[index] ?? 0);
+    if (this.#arrivals.size > posts.length + SPARE_ARRIVALS / 2)
+      this.#arrivals = new Map(posts.map(({ hash }) => [hash, this.#arrivals.get(hash) ?? 0]));
   }
 }

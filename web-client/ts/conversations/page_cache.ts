@@ -1,18 +1,24 @@
 /**
  * Reading a post from the history verifies its signatures, and a page reads its conversation again at each change. So this cache keeps the
- * posts of the *window*, the range of the history that is loaded, and reads each only once.
+ * posts of the *window*, the range of the history that is loaded. Events bring it the new posts and late signatures. If their positions
+ * show a gap, it reads the store.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { HISTORY_PAGE_MAX } from "../endpoint/history/history.js";
 import type { Address, HistoryEntry } from "../rules/types.js";
-import type { Excerpt, Histories } from "./histories.js";
+import { agentsIn } from "./rules/address.js";
+import { signersNeeded } from "./rules/membership.js";
 import { type Move, moved, type Window } from "./rules/window.js";
+import type { Excerpt, Source } from "./source.js";
 
 /** A read from this position returns no post, but the length of the history. */
 const PAST_THE_END = 2 ** 32 - 1;
 
 /** A window that has fallen further behind begins again at the last page. */
 const PAGES_BEHIND_MAX = 10;
+
+/** So many of a history's last posts still take signatures: the engine's `RETAINED_ACTIONS_MAX`. */
+const UNSETTLED_POSTS = 4;
 
 /** The loaded part of a history. */
 export interface Page extends Excerpt {
@@ -32,43 +38,89 @@ function joined(entries: readonly HistoryEntry[], added: readonly HistoryEntry[]
   return next < 0 ? entries : [...entries, ...added.slice(next)];
 }
 
+/** Appends new posts, and replaces those that have got a signature. Returns `undefined` if a post is missing. */
+function updated(before: Excerpt, updates: Iterable<HistoryEntry>): Excerpt | undefined {
+  const entries = before.entries.slice();
+  let { total } = before;
+  for (const entry of updates) {
+    if (entry.position > total) return undefined;
+    total = Math.max(total, entry.position + 1);
+    const index = entry.position - (entries[0] ?? entry).position;
+    if (index >= 0 && index <= entries.length) entries[index] = entry;
+  }
+  return { entries, total };
+}
+
 export class PageCache {
-  readonly #histories: Histories;
   readonly #address: Address;
   readonly #pageSize: number;
   #page: Page | undefined;
+  /** The posts that events have brought since the last read began, by their positions; `undefined` if some may be missing. */
+  #updates: Map<number, HistoryEntry> | undefined;
 
-  constructor(histories: Histories, address: Address, pageSize: number) {
-    this.#histories = histories;
+  constructor(address: Address, pageSize: number) {
     this.#address = address;
     this.#pageSize = pageSize;
   }
 
-  /** Moves the window, and returns its posts. The history has at least `listed` posts. Make one call at a time. */
-  async read(move: Move, listed: number): Promise<Page> {
-    const followed = this.#page?.window.end === Infinity ? this.#page.total : undefined;
-    const opensAtEnd = this.#page === undefined && typeof move === "string";
-    // One call brings the length and, in the usual case, all posts that are missing.
-    const after = followed ?? (opensAtEnd ? Math.max(listed - this.#pageSize, 0) : PAST_THE_END);
-    const { entries: added, total } = await this.#histories.latest(this.#address, after, this.#pageSize);
-    const isFarBehind = total - (followed ?? total) > PAGES_BEHIND_MAX * this.#pageSize;
-    // Only `Endpoint.forget` makes a history shorter.
-    const before = isFarBehind || total < (this.#page?.total ?? 0) ? undefined : this.#page;
-    const window = moved(before?.window, move, total, this.#pageSize);
-    const end = Math.min(window.end, total);
-    const cached = joined(before?.entries ?? [], added);
-    const kept = cached.filter(({ position }) => position >= window.start && position < end);
-    const first = kept[0]?.position ?? end;
-    const older = await this.#readRange(window.start, first);
-    const newer = await this.#readRange(first + kept.length, end);
-    this.#page = { entries: [...older, ...kept, ...newer], total, window };
-    return this.#page;
+  /** Takes a new or changed post for the next read. */
+  update(entry: HistoryEntry): void {
+    this.#updates?.set(entry.position, entry);
+    if ((this.#updates?.size ?? 0) > this.#pageSize + UNSETTLED_POSTS) this.invalidate();
   }
 
-  async #readRange(start: number, end: number): Promise<HistoryEntry[]> {
+  /** The next read asks the store how the history ends. */
+  invalidate(): void {
+    this.#updates = undefined;
+  }
+
+  /** Moves the window, and returns its posts. The history has at least `listed` posts. Make one call at a time. */
+  async read(source: Source, move: Move, listed: number): Promise<Page> {
+    const known = this.#page && this.#updates && updated(this.#page, this.#updates.values());
+    this.#updates = new Map();
+    try {
+      this.#page = await this.#move(source, move, known ?? (await this.#readEnd(source, move, listed)));
+      return this.#page;
+    } catch (thrown) {
+      this.invalidate();
+      throw thrown;
+    }
+  }
+
+  /** One call brings the history's length and, in the usual case, all posts that the window lacks. */
+  async #readEnd(source: Source, move: Move, listed: number): Promise<Excerpt> {
+    const page = this.#page;
+    const readAfter = (after: number) => source.end(this.#address, after, this.#pageSize);
+    if (page === undefined)
+      return readAfter(typeof move === "string" ? Math.max(listed - this.#pageSize, 0) : PAST_THE_END);
+    // Where every member must sign, no signature comes late.
+    const members = agentsIn(this.#address).length;
+    const unsettled = signersNeeded(members, false) < members ? UNSETTLED_POSTS : 0;
+    const settled = page.entries.filter(({ position }) => position < page.total - unsettled);
+    const added = await readAfter(page.window.end === Infinity ? page.window.start + settled.length : PAST_THE_END);
+    const isFarBehind = page.window.end === Infinity && added.total - page.total > PAGES_BEHIND_MAX * this.#pageSize;
+    // Only `Endpoint.forget` makes a history shorter.
+    if (!isFarBehind && added.total >= page.total) return { ...added, entries: joined(settled, added.entries) };
+    this.#page = undefined;
+    return added;
+  }
+
+  /** Reads those posts of the new window that are not among the `entries`. */
+  async #move(source: Source, move: Move, { entries, total }: Excerpt): Promise<Page> {
+    const window = moved(this.#page?.window, move, total, this.#pageSize);
+    const end = Math.min(window.end, total);
+    const indexOf = (position: number): number => Math.max(position - (entries[0]?.position ?? 0), 0);
+    const kept = entries.slice(indexOf(window.start), indexOf(end));
+    const first = kept[0]?.position ?? end;
+    const older = await this.#readRange(source, window.start, first);
+    const newer = await this.#readRange(source, first + kept.length, end);
+    return { entries: older.concat(kept, newer), total, window };
+  }
+
+  async #readRange(source: Source, start: number, end: number): Promise<HistoryEntry[]> {
     const entries: HistoryEntry[] = [];
     for (let after = start; after < end; after += HISTORY_PAGE_MAX) {
-      const page = await this.#histories.read(this.#address, after, Math.min(end - after, HISTORY_PAGE_MAX));
+      const page = await source.history(this.#address, after, Math.min(end - after, HISTORY_PAGE_MAX));
       entries.push(...page.entries);
     }
     return entries;

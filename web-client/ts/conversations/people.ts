@@ -74,7 +74,7 @@ export class People {
       const devices = user && (await this.#directory.stored(user));
       return checkDevice(devices?.find((device) => device.agent === agent)) === "ok";
     };
-    const others = agentsIn(address).filter((agent) => agent !== this.#endpoint.address && looksLikeDevice(agent));
+    const others = this.#otherDevicesIn(address);
     return (await Promise.all(others.map(isOk))).every(Boolean);
   }
 
@@ -111,9 +111,11 @@ export class People {
     const checks = new Map<ShownPost, DeviceCheck>();
     // The last certified post is checked even after an announced one, because only its check is stored for later.
     const cleared = { certified: new Set<AgentAddress>(), announced: new Set<AgentAddress>() };
+    const others = this.#otherDevicesIn(address);
     for (const post of posts.toReversed()) {
+      if (cleared.certified.size === others.length) break;
       const authors = "position" in post ? cleared.certified : cleared.announced;
-      if (authors.has(post.author)) continue;
+      if (authors.has(post.author) || !others.includes(post.author)) continue;
       const check = await this.#check(address, post);
       if (check === "ok") authors.add(post.author);
       else checks.set(post, check);
@@ -122,10 +124,8 @@ export class People {
   }
 
   async #check(address: Address, post: ShownPost): Promise<DeviceCheck> {
-    if (post.author === this.#endpoint.address) return "ok";
     const { user, device } = await this.#member(post.author);
-    // The judge may have to write, which waits for the store's check. Until then, `areStoredAsOk` has chosen what is shown.
-    if (user === undefined || this.#endpoint.early?.phase === "checking") return device;
+    if (user === undefined) return device;
     const key = keyOf(post.author, post.hash, "position" in post && post.position);
     // Until the Registry has answered, the stored list decides.
     return (await this.#cache.get(key, () => this.#judge.check(address, post)))?.device ?? device;
@@ -150,6 +150,10 @@ export class People {
       if (thrown instanceof ErasedUser) return { agent, user: undefined, device: "retired" };
       throw thrown;
     }
+  }
+
+  #otherDevicesIn(address: Address): AgentAddress[] {
+    return agentsIn(address).filter((agent) => agent !== this.#endpoint.address && looksLikeDevice(agent));
   }
 
   #report(hasChanged: (agent: AgentAddress) => boolean): void {

@@ -54,9 +54,11 @@ export class Roster {
     return Math.min(Math.max(now - this.#backoff.since, AGE_MS_MAX), awaitsDevice ? HOUR_MS : DAY_MS);
   }
 
-  /** Looks the members up, if that is due and possible. It waits three seconds at most, and never rejects. */
+  /** Looks the members up, if that is due and possible. Once the endpoint is open, it waits three seconds at most, and never rejects. */
   async refresh(): Promise<void> {
     const { endpoint, directory, people } = this.#services;
+    // The Registry's answer cannot be stored before that.
+    await endpoint.opened;
     const { state, since } = endpoint.state.connection;
     if (state === "offline") return;
     const now = endpoint.clock.monotonic();
@@ -73,7 +75,7 @@ export class Roster {
   async checkMembership(): Promise<readonly Member[]> {
     const { endpoint, people } = this.#services;
     const written = this.#written;
-    await endpoint.early?.opened;
+    await endpoint.opened;
     let members = await people.membersOf(written);
     // A conversation that has begun needs no card (the Registry's signed record of a device), so it works offline.
     if (members.some(isUnknown) && (omitsDevice(written, endpoint) || (await lengthOf(endpoint, written)) === 0))
@@ -85,8 +87,6 @@ export class Roster {
   /** @throws the errors of `checkMembership` and of `endingOf`. */
   async checkPosting(): Promise<void> {
     const { endpoint } = this.#services;
-    // The Registry's answer cannot be stored before that.
-    await endpoint.early?.opened;
     await this.refresh();
     const ending = await findEnding(endpoint, this.#written, await this.checkMembership());
     if (ending !== undefined) throw ending;

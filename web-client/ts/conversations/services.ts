@@ -5,8 +5,8 @@ import type { Endpoint } from "../endpoint/endpoint.js";
 import type { Directory } from "../users/directory.js";
 import type { Catalog } from "./catalog.js";
 import type { Changes } from "./changes.js";
-import type { Histories } from "./histories.js";
 import type { People } from "./people.js";
+import type { Sources } from "./source.js";
 import type { Unread } from "./unread.js";
 
 export interface Services {
@@ -17,8 +17,8 @@ export interface Services {
   readonly changes: Changes;
   /** The endpoint's conversations, invitations and blocks. */
   readonly catalog: Catalog;
-  /** The latest reads of the histories. */
-  readonly histories: Histories;
+  /** Where rows come from, during the store's check and after it. */
+  readonly sources: Sources;
   /** Whose device each member is, and its state. */
   readonly people: People;
   readonly unread: Unread;

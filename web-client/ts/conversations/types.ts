@@ -63,7 +63,7 @@ export interface ConversationActions {
   scan(): AsyncIterableIterator<Row>;
   /**
    * Returns the certified posts as a file for `checkFile`. It is `Endpoint.export`, but asks the other members to confirm by default.
-   * The report is green only if all of them are online.
+   * The report is green only if all of them are online. The blocked member of a conversation of two is not asked.
    *
    * @throws the errors of `Endpoint.export`.
    */

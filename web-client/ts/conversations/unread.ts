@@ -6,6 +6,7 @@
  * deliveries are acknowledged when they arrive. An open page reads nearly every post that early, so `see` first waits for the delivery.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
+import type { ViewEvent } from "../owner/messages.js";
 import type { EndpointEvent } from "../rules/events.js";
 import type { Address } from "../rules/types.js";
 import { CoalescingTask } from "../rules/util/coalescing_task.js";
@@ -14,7 +15,7 @@ import { inParallel } from "../rules/util/in_parallel.js";
 import { KeyedQueue } from "../rules/util/keyed_queue.js";
 import { PromiseCache } from "../rules/util/promise_cache.js";
 import { SEEN, seenKey } from "../rules/view_keys.js";
-import type { InboxCursor, PostReader } from "../endpoint/posts/reader.js";
+import type { PostReader } from "../endpoint/posts/reader.js";
 import { ALL, type Changes, only } from "./changes.js";
 import { uncertifiedIn } from "./rules/rows.js";
 import type { Arrival, ReadMarks } from "./rules/unread.js";
@@ -32,7 +33,6 @@ const CERTIFYING_MS = 1_000;
 export interface Unacknowledged extends Arrival {
   readonly id: string;
   readonly address: Address;
-  acknowledge(): Promise<void>;
 }
 
 export class Unread {
@@ -48,17 +48,18 @@ export class Unread {
   /** Whether the last call of `see` has failed. A page marks what it shows as unread, so showing the next as read early would loop. */
   #hasFailed = false;
   #index: InboxIndex;
-  /** The read of the inbox since which no post was certified. */
+  /** The read of the inbox since which every new delivery has come as an event. */
   #latestRead: Promise<InboxIndex> | undefined;
 
   constructor(endpoint: Endpoint, reader: PostReader, changes: Changes) {
     this.#endpoint = endpoint;
     this.#reader = reader;
     this.#changes = changes;
-    this.#index = new InboxIndex(reader.cursor());
+    this.#index = new InboxIndex(reader);
   }
 
-  take(event: EndpointEvent): void {
+  take(event: EndpointEvent | ViewEvent): void {
+    if (event.kind === "view" && event.stored === "delivery" && !this.#index.append(event)) this.invalidate();
     if (event.kind === "acknowledgment") this.#remove(event.id);
     if (event.kind === "value" && event.key.startsWith(SEEN)) {
       const affected = (address: Address): boolean => seenKey(address) === event.key;
@@ -67,7 +68,7 @@ export class Unread {
     }
     if (event.kind === "missed") {
       this.#seen.invalidate(ALL);
-      this.#index = new InboxIndex(this.#reader.cursor());
+      this.#index = new InboxIndex(this.#reader);
     }
   }
 
@@ -160,9 +161,9 @@ export class Unread {
     if (deliveries.length === 0) return;
     // After missed events the index is empty until it is read again.
     const index = await this.#currentIndex();
-    await inParallel(deliveries.values(), async ({ id, acknowledge }) => {
+    await inParallel(deliveries.values(), async ({ id }) => {
       if (!index.has(id)) return;
-      await this.#reader.acknowledge({ acknowledge });
+      await this.#reader.acknowledge({ acknowledge: () => this.#endpoint.acknowledge(id) });
       this.#remove(id);
     });
   }
@@ -188,25 +189,36 @@ export class Unread {
   }
 }
 
-/** The deliveries that have been read from the inbox. */
+/** The deliveries that have been read from the inbox, or have come as events since then. */
 class InboxIndex {
-  readonly #cursor: InboxCursor;
+  readonly #reader: PostReader;
+  /** The `sequence` after that of the last delivery that was added. */
+  #next = 0;
   readonly #byAddress = new Map<Address, Map<string, Unacknowledged>>();
   readonly #addresses = new Map<string, Address>();
   /** The ids that were removed during the running read, whose page may still have them. */
   #removed: Set<string> | undefined;
 
-  constructor(cursor: InboxCursor) {
-    this.#cursor = cursor;
+  constructor(reader: PostReader) {
+    this.#reader = reader;
+  }
+
+  /** Adds the next delivery. Returns `false` if others may lie before it, so that the inbox must be read. */
+  append(delivery: Unacknowledged & { readonly sequence: number }): boolean {
+    if (this.#removed !== undefined || delivery.sequence !== this.#next) return false;
+    this.#add(delivery);
+    this.#next += 1;
+    return true;
   }
 
   /** Adds the deliveries that have arrived since the last call. Make one call at a time. */
   async read(): Promise<void> {
     const removed = (this.#removed = new Set());
     try {
-      for await (const { id, message, acknowledge } of this.#cursor.read({ inPages: true })) {
+      for await (const { id, message, sequence } of this.#reader.cursor(this.#next).read({ inPages: true })) {
         const { address, author, hash } = message;
-        if (!removed.has(id)) this.#add({ id, address, author, hash, acknowledge });
+        if (!removed.has(id)) this.#add({ id, address, author, hash });
+        this.#next = sequence + 1;
       }
     } finally {
       this.#removed = undefined;

@@ -1,6 +1,6 @@
 /**
  * A page needs one object for a conversation, with all that it shows and does. This is that view model: an observable snapshot, paging, and
- * actions such as `send` and `markRead`. It reads through a `Timeline`, and writes through `sendPost`. `types.ts` documents the methods.
+ * actions such as `send` and `markRead`. It reads through a `ConversationLoader`, and writes through `sendPost`. `types.ts` documents the methods.
  * Start at `#read`.
  */
 import type { ExportedHistory, ExportOptions } from "../endpoint/history/ending.js";
@@ -20,7 +20,7 @@ import type { ConversationInvitation, ConversationSnapshot, Row } from "./rules/
 import { marksFor } from "./rules/unread.js";
 import type { Move } from "./rules/window.js";
 import type { Services } from "./services.js";
-import { type Reading, Timeline } from "./loader.js";
+import { ConversationLoader, type LoadedConversation } from "./loader.js";
 import type { ConversationSendOptions, ConversationView } from "./types.js";
 
 /** `scan` reads this many pages at once. */
@@ -32,13 +32,13 @@ export class View implements ConversationView {
   readonly sharedAddress: GroupAddress;
   readonly #written: Address;
   readonly #services: Services;
-  readonly #timeline: Timeline;
+  readonly #loader: ConversationLoader;
   readonly #roster: Roster;
   readonly #live: LiveValue<ConversationSnapshot>;
   /** How the next read moves the window, which is the loaded range of the history. */
   #move: Move = "stay";
   /** The result of the last read that has succeeded. */
-  #reading: Reading | undefined;
+  #loaded: LoadedConversation | undefined;
   /** The rows that the app has taken last. `send` and `markRead` assume that the person has seen these. */
   #shown: readonly Row[] = [];
   /** The first post of a waiting invitation. */
@@ -57,7 +57,7 @@ export class View implements ConversationView {
     this.sharedAddress = sharedAddress;
     this.#written = written;
     this.#services = services;
-    this.#timeline = new Timeline(services, address, endpoint.limits.rowsPerPage);
+    this.#loader = new ConversationLoader(services, address, endpoint.limits.rowsPerPage);
     this.#roster = new Roster(services, written);
     this.#live = new LiveValue(endpoint, {
       initial: LOADING,
@@ -94,19 +94,17 @@ export class View implements ConversationView {
     const { endpoint } = this.#services;
     const sender = { endpoint, address: this.address, roster: this.#roster, lastShown: this.#shown };
     const post = await sendPost(sender, content, options);
-    if (this.#reading?.hasNewer) await this.#load("newest");
+    if (this.#loaded?.hasNewer) await this.#load("newest");
     return post;
   }
 
   async markRead(shown: readonly Row[] = this.#shown): Promise<void> {
     // `onClick={markRead}` passes an event.
     const read = new Set((Array.isArray(shown) ? shown : this.#shown).map(({ hash }: Row) => hash));
-    if (this.#reading === undefined || read.size === 0) return;
-    if (this.#reading.isEarly) {
-      await this.#services.endpoint.early?.opened;
-      await this.#live.load();
-    }
-    const { see, acknowledge } = marksFor(read, this.#reading);
+    if (this.#loaded === undefined || read.size === 0) return;
+    // Only the complete source knows what is unread.
+    if (this.#loaded.source !== (await this.#services.sources.complete())) await this.#live.load();
+    const { see, acknowledge } = marksFor(read, this.#loaded);
     const { unread } = this.#services;
     await Promise.all([unread.see(this.address, see), unread.acknowledge(this.address, acknowledge)]);
   }
@@ -126,23 +124,26 @@ export class View implements ConversationView {
 
   async *scan(): AsyncGenerator<Row, undefined> {
     await this.#roster.checkMembership();
-    const timeline = new Timeline(
+    const loader = new ConversationLoader(
       this.#services,
       this.address,
       SCAN_PAGES * this.#services.endpoint.limits.rowsPerPage,
     );
+    const source = await this.#services.sources.complete();
     for (let move: Move = "newest"; ; move = "previous") {
-      const { rows, hasOlder } = await timeline.read(move);
+      const { rows, hasOlder } = await loader.read(source, move);
       yield* rows.toReversed();
       if (!hasOlder) return;
     }
   }
 
   async export(options: ExportOptions = {}): Promise<ExportedHistory> {
-    const { endpoint } = this.#services;
+    const { endpoint, catalog, people } = this.#services;
     await this.#roster.checkMembership();
     const canAsk = options.ending ?? !endpoint.state.connection.isReadOnly;
-    return endpoint.export(this.address, { confirm: canAsk, ...options });
+    // The answer of a blocked member would not be read.
+    const confirm = canAsk && !(await people.isBlocked(this.address, (await catalog.get()).blocked));
+    return endpoint.export(this.address, { confirm, ...options });
   }
 
   async accept(): Promise<void> {
@@ -167,7 +168,7 @@ export class View implements ConversationView {
   /** The move that shows the row with this key. */
   async #moveTo(key: string): Promise<Move> {
     const { endpoint } = this.#services;
-    await endpoint.early?.opened;
+    await endpoint.opened;
     const { pending, preview } = uncertifiedIn(endpoint.state, this.address);
     if ([...pending, ...preview].some((post) => keyOf(post) === key)) return "newest";
     const named = parseKey(key);
@@ -180,7 +181,7 @@ export class View implements ConversationView {
     const isScroll = move === "older" || move === "newer";
     // Scrolling does not cancel a jump that waits for its read.
     if (move !== undefined && (this.#move === "stay" || !isScroll)) this.#move = move;
-    if (!isScroll) await this.#services.catalog.refresh();
+    if (!isScroll) await this.#services.sources.current().refresh();
     // Expected: the error that the snapshot has now.
     return this.#live.load().catch(() => this.#live.get());
   }
@@ -188,10 +189,16 @@ export class View implements ConversationView {
   #watch(refresh: () => void): () => void {
     const { changes, closed } = this.#services;
     const cancelTimer = (): void => this.#cancelTimer?.();
-    const stop = changes.watch((affected) => affected(this.address) && refresh());
+    this.#loader.take("unknown");
+    const stop = changes.watch((affected, change) => {
+      if (!affected(this.address)) return;
+      this.#loader.take(change);
+      refresh();
+    });
     closed.addEventListener("abort", cancelTimer);
     return () => {
       stop();
+      this.#loader.take("unknown");
       closed.removeEventListener("abort", cancelTimer);
       cancelTimer();
       this.#roster.expire();
@@ -199,24 +206,26 @@ export class View implements ConversationView {
   }
 
   async #read(): Promise<ConversationSnapshot> {
-    const { endpoint, catalog, people } = this.#services;
+    const { endpoint, sources, people } = this.#services;
     const { address } = this;
     const move = this.#move;
     this.#move = "stay";
-    const listing = await catalog.get();
-    const mustWait = listing.isEarly && !(listing.posts.has(address) && (await people.areStoredAsOk(address)));
-    const { invitations, blocked, isEarly } = mustWait ? await catalog.whole() : listing;
+    const source = (await sources.current().canShow(address)) ? sources.current() : await sources.complete();
+    const { invitations, blocked } = await source.listing();
     // No row waits for this. Its answer causes another read, if it changes anything.
-    if (!isEarly) void this.#roster.refresh();
-    const reading = await this.#timeline.read(move);
-    checkMembership(this.#written, reading.members, endpoint);
-    if (reading.total > (this.#reading?.total ?? Infinity)) {
+    // Expected: the failure of the opening, which the snapshot gets too.
+    this.#roster.refresh().catch(() => undefined);
+    // Without a subscriber, the view follows no events.
+    if (!this.isWatched) this.#loader.take("unknown");
+    const loaded = await this.#loader.read(source, move);
+    checkMembership(this.#written, loaded.members, endpoint);
+    if (loaded.total > (this.#loaded?.total ?? Infinity)) {
       // Estimate: it only chooses what is shown.
       this.#grownAt = endpoint.now();
     }
-    this.#reading = reading;
-    const { rows, hasOlder, hasNewer, unread, members, isEnded } = reading;
-    const awaited = this.#awaitedIn(reading);
+    this.#loaded = loaded;
+    const { rows, hasOlder, hasNewer, unread, members, isEnded } = loaded;
+    const awaited = this.#awaitedIn(loaded);
     const invitation = invitations.get(address);
     return {
       isLoading: false,
@@ -226,7 +235,7 @@ export class View implements ConversationView {
       hasNewer,
       unread,
       members: members.map((member) => ({ ...member, isAwaited: awaited.includes(member.agent) })),
-      invitation: invitation && this.#shownInvitation(invitation, reading),
+      invitation: invitation && this.#shownInvitation(invitation, loaded),
       isFull: endpoint.state.quotas.some((event) => event.kind === "quota" && event.address === address),
       isBlocked: await people.isBlocked(address, blocked),
       isEnded,
@@ -234,7 +243,7 @@ export class View implements ConversationView {
   }
 
   /** Also sets the timer for the next read, because time alone can change the result. */
-  #awaitedIn({ members, pending, isEnded }: Reading): readonly AgentAddress[] {
+  #awaitedIn({ members, pending, isEnded }: LoadedConversation): readonly AgentAddress[] {
     const { endpoint, closed } = this.#services;
     this.#cancelTimer?.();
     if (isEnded) return [];
@@ -250,7 +259,7 @@ export class View implements ConversationView {
     return awaited;
   }
 
-  #shownInvitation(invitation: Invitation, { members }: Reading): ConversationInvitation {
+  #shownInvitation(invitation: Invitation, { members }: LoadedConversation): ConversationInvitation {
     const { from, isWaiting } = invitation;
     if (isWaiting && this.#preview === "unknown") void this.#loadPreview(invitation);
     return {

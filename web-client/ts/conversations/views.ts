@@ -46,6 +46,10 @@ export class Views {
   readonly #lists = new Map<number, Live<ConversationsSnapshot>>();
   /** The least recently used first. */
   readonly #views = new Map<Address, View>();
+  /** The lists' `blocked`, until the listing or one of these agents changes. */
+  #blocked:
+    | { readonly agents: readonly AgentAddress[]; readonly described: Promise<BlockedConversation[]> }
+    | undefined;
 
   constructor(services: Services) {
     this.#services = services;
@@ -54,15 +58,18 @@ export class Views {
 
   /** Follows the endpoint's events until it ends. */
   start(): void {
-    const { endpoint, changes, histories, unread } = this.#services;
-    changes.watch((affected, extent) => {
-      this.#lines.invalidate(affected);
-      if (extent !== "history") return;
-      histories.invalidate(affected);
-      unread.invalidate();
+    const { endpoint, changes, catalog, unread } = this.#services;
+    changes.watch((affected, change) => {
+      this.#lines.invalidate(affected, change);
+      if (change === "unknown") unread.invalidate();
+      if (this.#blocked?.agents.some(affected)) this.#blocked = undefined;
     });
-    // A certified post leaves `Endpoint.state` at once. If the cached history outlived that, a read would find the post in neither.
     endpoint.onEvent((event) => this.#take(event));
+    endpoint.onViewEvent((event) => {
+      catalog.take(event);
+      unread.take(event);
+      changes.report(only(event.address), event);
+    });
   }
 
   list(limit: number): Live<ConversationsSnapshot> {
@@ -93,21 +100,22 @@ export class Views {
     people.take(event);
     unread.take(event);
     const affected = affectedBy(event);
-    const isProgress = event.kind === "preview" || (event.kind === "post" && event.stage !== "certified");
-    if (affected !== undefined) changes.report(affected, isProgress ? "status" : "history");
+    if (affected !== undefined) changes.report(affected, event.kind === "missed" ? "unknown" : undefined);
   }
 
-  async #blocked(): Promise<BlockedConversation[]> {
-    const { endpoint, catalog, people } = this.#services;
+  async #describeBlocked(): Promise<BlockedConversation[]> {
+    const { endpoint, sources, people } = this.#services;
     const describe = async (agent: AgentAddress): Promise<BlockedConversation> => ({
       ...addressesOf(agent, endpoint.address),
       member: await people.partyOf(agent),
     });
-    return Promise.all((await catalog.get()).blocked.map(describe));
+    const { blocked: agents } = await sources.current().listing();
+    if (this.#blocked?.agents !== agents) this.#blocked = { agents, described: Promise.all(agents.map(describe)) };
+    return this.#blocked.described;
   }
 
   #createList(limit: number): Live<ConversationsSnapshot> {
-    const { endpoint, changes, catalog } = this.#services;
+    const { endpoint, changes, sources } = this.#services;
     const loaded = (
       lines: readonly ConversationSummary[],
       blocked: readonly BlockedConversation[],
@@ -121,7 +129,7 @@ export class Views {
       if (summaries.length === FIRST_LINES && list.get().isLoading) list.set(loaded(summaries, []));
     };
     const read = async (): Promise<ConversationsSnapshot> =>
-      loaded(await this.#lines.read(limit, showFirst), await this.#blocked());
+      loaded(await this.#lines.read(limit, showFirst), await this.#describeBlocked());
     // It begins with the last list's snapshot, so a page that asks for more lines does not flash.
     const last = [...this.#lists.values()].at(-1)?.get() ?? LOADING_LIST;
     const list: LiveValue<ConversationsSnapshot> = new LiveValue(endpoint, {
@@ -130,6 +138,6 @@ export class Views {
       read,
       watch: (refresh) => changes.watch(refresh),
     });
-    return { get: list.get, subscribe: list.subscribe, load: () => catalog.refresh().then(list.load) };
+    return { get: list.get, subscribe: list.subscribe, load: () => sources.current().refresh().then(list.load) };
   }
 }

@@ -11,6 +11,7 @@ import { browser } from "../hosts/browser/browser.js";
 import type { Host } from "../hosts/host.js";
 import { isPlatform } from "../hosts/select.js";
 import type { AgentPage } from "../owner/directory.js";
+import type { ViewEvent } from "../owner/messages.js";
 import type { EndpointSettings } from "../owner/settings.js";
 import type { FilePart } from "../rules/content/read.js";
 import { ConclaveError } from "../rules/errors.js";
@@ -118,6 +119,8 @@ export class Endpoint {
   readonly exemptValues: Values;
   /** @internal */
   readonly early: EarlyStore | undefined;
+  /** @internal Settles like `Endpoint.open`. With `onReadable`, an app has its endpoint before that. */
+  readonly opened: Promise<void>;
   /** The absolute path of the store's file; `undefined` in a browser, and for a store in memory. */
   readonly storeFile: string | undefined;
   /**
@@ -166,6 +169,7 @@ export class Endpoint {
     this.values = valuesOf(client);
     this.exemptValues = valuesOf(client, true);
     this.early = client instanceof EarlyClient ? client : undefined;
+    this.opened = this.early?.opened ?? Promise.resolve();
     this.#host = host;
     this.#settings = settings;
     this.storeFile = host.pathOf?.(settings.store);
@@ -625,6 +629,21 @@ export class Endpoint {
   /** @internal */
   onEvent(listener: (event: EndpointEvent) => void): void {
     this.#events.listen(listener);
+  }
+
+  /** @internal Sets the one listener. It gets events after `startViewEvents`. */
+  onViewEvent(listener: (event: ViewEvent) => void): void {
+    this.#events.listenForViews(listener);
+  }
+
+  /** @internal It holds for the store's present owner, so call it again after the event `missed`. */
+  startViewEvents(): Promise<void> {
+    return this.#client.call("startViewEvents", []);
+  }
+
+  /** @internal Like `Delivery.acknowledge`, for a caller that has only the id. */
+  acknowledge(id: string): Promise<void> {
+    return this.#client.call("acknowledge", [id]);
   }
 
   /** The current state: the events that {@link Endpoint.events} starts with, as one object. */

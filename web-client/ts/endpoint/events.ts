@@ -3,13 +3,14 @@
  * `Endpoint.state` and the log.
  */
 import type { EndpointEvent, EndpointState, PostEvent } from "../rules/events.js";
+import { type CertifiedRecord, entryOf, readDescriptor } from "../rules/evidence/certified.js";
 import { logEvent } from "../rules/log/events.js";
 import { errorFields } from "../rules/log/line.js";
 import type { AgentAddress, Content } from "../rules/types.js";
 import type { AsyncReader } from "../rules/util/async_reader.js";
 import { Broadcast } from "../rules/util/broadcast.js";
 import { LiveState, MISSED } from "../owner/live_state.js";
-import type { RawPostEvent, Watcher } from "../owner/messages.js";
+import type { RawPostEvent, RawViewEvent, ViewEvent, Watcher } from "../owner/messages.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 
 /** @internal */
@@ -17,12 +18,17 @@ export class Events {
   readonly #live = new LiveState();
   readonly #readers = new Broadcast<EndpointEvent>(MISSED);
   readonly #listeners: ((event: EndpointEvent) => void)[] = [];
+  #viewListener: ((event: ViewEvent) => void) | undefined;
 
   /** Watches until the endpoint ends, and then ends every reader. `own` is the endpoint's agent. `isLazy` is true in a Durable Object. */
   constructor(client: EndpointClient, own: AgentAddress, isLazy: boolean) {
     const { log } = client;
     const stopWatching = client.watch((events) => {
       for (const raw of events) {
+        if (raw.kind === "view") {
+          this.#viewListener?.(toViewEvent(raw));
+          continue;
+        }
         const event = copyOf(raw, isLazy);
         if (event.kind === "log") {
           log.forward(event);
@@ -55,13 +61,26 @@ export class Events {
     this.#listeners.push(listener);
   }
 
+  /** Sets the one listener for `ViewEvent`s. */
+  listenForViews(listener: (event: ViewEvent) => void): void {
+    this.#viewListener = listener;
+  }
+
   state(): EndpointState {
     return this.#live.state();
   }
 }
 
+function toViewEvent(raw: RawViewEvent): ViewEvent {
+  if (raw.stored !== "record") return raw;
+  const [descriptor = "", record] = raw.entry?.split("\n") ?? [];
+  if (record === undefined) return { ...raw, entry: undefined };
+  const { members } = readDescriptor(descriptor);
+  return { ...raw, entry: entryOf(JSON.parse(record) as CertifiedRecord, raw.position, members) };
+}
+
 /** Copied, so that a reader who changes an event can not change what other tabs get. */
-function copyOf(raw: Parameters<Watcher>[0][number], isLazy: boolean) {
+function copyOf(raw: Exclude<Parameters<Watcher>[0][number], RawViewEvent>, isLazy: boolean) {
   if (raw.kind === "post") return toPostEvent(raw, isLazy);
   if (raw.kind === "preview") return { ...raw, posts: raw.posts.map((post) => toPostEvent(post, isLazy)) };
   return structuredClone(raw);

@@ -43,6 +43,12 @@ export interface Values {
    */
   scan<T>(prefix: string): AsyncGenerator<[key: string, value: T], void>;
   /**
+   * Like `update`, for a caller that has read the value already.
+   *
+   * @internal
+   */
+  updateFrom<T>(key: string, known: T | undefined, change: (current: T | undefined) => T): Promise<T | undefined>;
+  /**
    * Like `update`. The same commit deletes the index entries of the old value, and writes those of the new one. `entriesOf` returns
    * their keys and values. Nothing else may write those keys, and their changes are not reported.
    *
@@ -91,6 +97,26 @@ export function valuesOf(client: EndpointClient, isExempt = false): Values {
   // A compare-and-swap: it writes only if the stored JSON is `expected`. The empty text stands for no value, and `ANY` matches all.
   const write = async (key: string, json: string, expected: string, others: RawValue[] = []) =>
     client.call("writeValue", [keyOf(key), json, expected, JSON.stringify(others), isExempt]);
+  async function update<T>(
+    key: string,
+    current: string,
+    change: (current?: T) => T | undefined,
+    entriesOf: (value: T) => Entries = () => NO_ENTRIES,
+  ) {
+    const entriesIn = (value: T | undefined): Entries => (value === undefined ? NO_ENTRIES : entriesOf(value));
+    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+      const stored = parse<T | undefined>(current);
+      // `change` may modify its argument.
+      const entries = entriesIn(stored);
+      const value = change(stored);
+      const wanted = rawOf(value);
+      if (wanted === current) return value;
+      const [before] = await write(key, wanted, current, writesBetween(entries, entriesIn(value)));
+      if (before === current) return value;
+      current = before;
+    }
+    throw new ConclaveError("persistence-failed", "other writers keep changing this value", { retryable: true });
+  }
   const values: Values = {
     get: async (key) => parse(await read(key)),
     put: async (key, value) => {
@@ -100,24 +126,9 @@ export function valuesOf(client: EndpointClient, isExempt = false): Values {
       await write(key, "", ANY);
     },
     putIfAbsent: async (key, value) => parse((await write(key, jsonOf(value), ""))[1]),
-    update: (key, change) => values.updateIndexed(key, change, () => NO_ENTRIES),
-
-    async updateIndexed<T>(key: string, change: (current?: T) => T | undefined, entriesOf: (value: T) => Entries) {
-      const entriesIn = (value: T | undefined): Entries => (value === undefined ? NO_ENTRIES : entriesOf(value));
-      let current = await read(key);
-      for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-        const stored = parse<T | undefined>(current);
-        // `change` may modify its argument.
-        const entries = entriesIn(stored);
-        const value = change(stored);
-        const wanted = rawOf(value);
-        if (wanted === current) return value;
-        const [before] = await write(key, wanted, current, writesBetween(entries, entriesIn(value)));
-        if (before === current) return value;
-        current = before;
-      }
-      throw new ConclaveError("persistence-failed", "other writers keep changing this value", { retryable: true });
-    },
+    update: async (key, change) => update(key, await read(key), change),
+    updateFrom: (key, known, change) => update(key, rawOf(known), change),
+    updateIndexed: async (key, change, entriesOf) => update(key, await read(key), change, entriesOf),
 
     async *scan<T>(prefix: string) {
       for (let after = ""; ; ) {

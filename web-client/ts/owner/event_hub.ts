@@ -9,10 +9,10 @@ import { fromCore } from "../wasm/core_errors.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { Database, Host } from "../hosts/host.js";
 import { KnownKeys } from "../hosts/keys/known_keys.js";
-import type { RawEvent, RawPostEvent, Watcher } from "./messages.js";
+import type { RawEvent, RawPostEvent, RawViewEvent, Watcher } from "./messages.js";
 import { LiveState } from "./live_state.js";
 import type { EarlyHandle } from "../conclave_web_client.js";
-import type { AgentAddress } from "../rules/types.js";
+import type { Address, AgentAddress } from "../rules/types.js";
 import { Broadcast } from "../rules/util/broadcast.js";
 import { Deferred } from "../rules/util/deferred.js";
 import { nextTask } from "../time/yield.js";
@@ -39,6 +39,8 @@ export class EventHub {
   readonly wantsEarlyReads: () => boolean;
   /** The module calls it when the topics that it reads may have changed. `PushReconciler` sets it. */
   topicsChanged: () => void = () => undefined;
+  /** Whether a tab has asked for `ViewEvent`s. Until then, the module makes none. */
+  hasViews = false;
   /** Present in a Durable Object, whose engine loads conversations on demand. */
   readonly #lazy: Host["lazy"];
   #connection: ConnectionEvent | undefined;
@@ -86,6 +88,22 @@ export class EventHub {
 
   delivered(): void {
     this.deliveries.publish(true);
+  }
+
+  arrival(address: Address, hash: string, at: number): void {
+    this.#tellViews({ kind: "view", address, stored: "arrival", hash, at });
+  }
+
+  record(address: Address, position: number, entry: string | undefined): void {
+    this.#tellViews({ kind: "view", address, stored: "record", position, entry });
+  }
+
+  delivery(address: Address, id: string, sequence: number, author: AgentAddress, hash: string): void {
+    this.#tellViews({ kind: "view", address, stored: "delivery", id, sequence, author, hash });
+  }
+
+  invited(address: Address): void {
+    this.#tellViews({ kind: "view", address, stored: "invitation" });
   }
 
   changed(change: StoreChange): void {
@@ -154,6 +172,10 @@ export class EventHub {
     const nextAttemptAt = retryInMs === undefined ? null : now + retryInMs;
     this.#connection = { kind: "connection", state, since, detail, nextAttemptAt, ...more };
     this.#emit(this.#connection);
+  }
+
+  #tellViews(event: RawViewEvent): void {
+    for (const watcher of this.watchers) watcher([event]);
   }
 
   #emit(event: RawEvent): void {

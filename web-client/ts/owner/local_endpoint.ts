@@ -130,6 +130,7 @@ export const OPERATIONS = {
     },
   ),
   history: operation([String, String], ({ handle }, address, queryJson) => handle.history(address, queryJson)),
+  startViewEvents: operation([], ({ events }) => void (events.hasViews = true)),
   arrivals: operation([String, strings], ({ handle }, ...posts) => readArrivals(handle.database(), ...posts)),
   signHead: operation([String, Number, Number], ({ handle }, conversationId, memberMask, sinceMs) =>
     handle.sign_head(conversationId, memberMask, sinceMs),

@@ -149,7 +149,7 @@ export interface RefusalEvent {
   readonly detail: string;
 }
 
-/** An invitation began or ceased to wait for the option or the method `accept`. One that is admitted at once has no event. */
+/** An invitation began or ceased to wait for the option or the method `accept`. One that is admitted at once never waits. */
 export interface InvitationEvent {
   readonly kind: "invitation";
   readonly address: Address;

@@ -106,7 +106,7 @@ describe("messages between tabs", () => {
           contacts conversations createUpload drain findSent forget history holdSends invitations isRegistered
           listValues load markDue name next nudge peek peekPage preview principal principals pushRound pushServerKey pushTarget
           readValue registryKey retire safetyNumber scrub send
-          sendOnce settled signHead statistics subscribe sweep timestamp unloadAll
+          sendOnce settled signHead startViewEvents statistics subscribe sweep timestamp unloadAll
           unsubscribe userId wake writeValue`.split(/\s+/),
       },
     );

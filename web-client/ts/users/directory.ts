@@ -26,6 +26,7 @@ import {
   withAccepted,
   withAnswer,
 } from "../rules/users/device_list.js";
+import type { ValueCache } from "./value_cache.js";
 
 /** The longest wait for an answer, including the waits at a rate limit. */
 const LOOKUP_LIMIT = { ms: 10_000, late: () => new Error("no answer in time") };
@@ -63,6 +64,7 @@ export class ErasedUser extends ConclaveError {
 export class Directory {
   readonly #endpoint: Endpoint;
   readonly #values: Values;
+  readonly #cache: ValueCache;
   readonly #log: Log;
   readonly #clock: Clock;
   readonly #registry: Endpoint["userRegistry"];
@@ -77,10 +79,11 @@ export class Directory {
   #lookedUp: Address | undefined;
 
   /** `closed` ends the lookups. */
-  constructor(endpoint: Endpoint, closed: AbortSignal) {
+  constructor(endpoint: Endpoint, cache: ValueCache, closed: AbortSignal) {
     this.#endpoint = endpoint;
     // The store's quota never refuses these writes, because work that has begun may need a lookup to end.
     this.#values = endpoint.exemptValues;
+    this.#cache = cache;
     this.#log = endpoint.log;
     this.#clock = endpoint.clock;
     this.#registry = endpoint.userRegistry;
@@ -97,7 +100,7 @@ export class Directory {
    * older answer will do, unless `maxAgeMs` is 0.
    */
   async devices(user: UserAddress, maxAgeMs: number, wanted?: AgentAddress): Promise<FoundDevices> {
-    const stored = await this.#values.get<DeviceList>(listKey(user));
+    const stored = await this.#cache.get<DeviceList>(listKey(user));
     const found = (list: DeviceList, isFresh: boolean) => ({ devices: devicesOf(list, user, this.asks), isFresh });
     // Retiring is final, so no answer can change it.
     if (stored?.devices.some(({ agent, state }) => agent === wanted && state === "retired")) return found(stored, true);
@@ -209,7 +212,7 @@ export class Directory {
 
   /** A user's stored devices, without a lookup. */
   async stored(user: UserAddress): Promise<readonly Device[] | undefined> {
-    const list = await this.#values.get<DeviceList>(listKey(user));
+    const list = await this.#cache.get<DeviceList>(listKey(user));
     return list && devicesOf(list, user, this.asks);
   }
 
@@ -221,7 +224,7 @@ export class Directory {
 
   /** A device's user, if its card has been checked. It makes no lookup. */
   storedUserOf(agent: AgentAddress): Promise<UserAddress | undefined> {
-    return this.#values.get<UserAddress>(userKey(agent));
+    return this.#cache.get<UserAddress>(userKey(agent));
   }
 
   /** Every device whose card was found to name a user, also one that her list has lost. It reads the entries of all users. */

@@ -11,14 +11,17 @@ import { LIST_AGE_MS_MAX } from "../rules/users/device_list.js";
 import { toBase64url } from "../rules/util/base64url.js";
 import { type Directory, ErasedUser, isLookupFailure } from "./directory.js";
 import { type Author, checkOf, judge, type JudgedPost, type Judgement } from "./rules/judgement.js";
+import type { ValueCache } from "./value_cache.js";
 
 export class Judge {
   readonly #endpoint: Endpoint;
   readonly #directory: Directory;
+  readonly #cache: ValueCache;
 
-  constructor(endpoint: Endpoint, directory: Directory) {
+  constructor(endpoint: Endpoint, directory: Directory, cache: ValueCache) {
     this.#endpoint = endpoint;
     this.#directory = directory;
+    this.#cache = cache;
   }
 
   /** See `judgePost`. */
@@ -32,17 +35,14 @@ export class Judge {
     if (agent === endpoint.address) return { kind: "cleared", user: endpoint.user };
     if (!looksLikeDevice(agent)) return { kind: "program" };
     const directory = this.#directory;
-    const { values } = endpoint;
-    const key = await countedKey(conversation, agent);
+    const mark = position === undefined ? undefined : { key: await countedKey(conversation, agent), position };
     try {
       const user = await directory.userOf(agent);
       if (user === undefined) return { kind: "program" };
-      if (position !== undefined && position <= ((await values.get<number>(key)) ?? -1))
-        return { kind: "cleared", user };
+      if (mark && mark.position <= ((await this.#cache.get<number>(mark.key)) ?? -1)) return { kind: "cleared", user };
       const { devices, isFresh } = await directory.devices(user, maxAgeMs, agent);
       const author: Author = { kind: "device", user, device: devices.find((device) => device.agent === agent) };
-      if (isFresh && position !== undefined && checkOf(author) === "ok")
-        await values.update<number>(key, (last = -1) => Math.max(last, position));
+      if (isFresh && mark && checkOf(author) === "ok") await this.#cache.raise(mark.key, mark.position);
       return author;
     } catch (thrown) {
       if (!isLookupFailure(thrown)) throw thrown;

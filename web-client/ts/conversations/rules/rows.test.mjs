@@ -41,21 +41,6 @@ test("the rows keep the certified order, whatever times the posts claim, and the
   );
 });
 
-test("a post's row is used again until one of its facts changes", () => {
-  const announced = post("a", { stage: "sent" });
-  const rowWith = (facts) => rows([], [announced], facts)[0];
-  assert.equal(rowWith({}), rowWith({}));
-  for (const [field, facts] of Object.entries({
-    from: { members: [] },
-    mine: { viewer: { address: OWN, user: "user:bob" } },
-    receivedAt: { arrivals: new Map([[announced.hash, 5]]) },
-    isUnread: { unread: new Set([announced.hash]) },
-    isRetired: { checks: new Map([[announced, "retired"]]) },
-    status: { ending: "it has ended" },
-  }))
-    assert.notEqual(rowWith({})[field], rowWith(facts)[field], field);
-});
-
 test("a row has every field that the report shows of its post", () => {
   const entries = history(
     post("a", { content: [...textPart("pay\u202e 01"), { type: "data", value: { sum: 10 } }] }),

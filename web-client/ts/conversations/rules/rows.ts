@@ -69,7 +69,8 @@ export function uncertifiedIn(
 }
 
 /** Puts the uncertified posts behind the history. They were read before it, so some may be in it by now. */
-export function inOrder(entries: readonly HistoryEntry[], pending: readonly PostEvent[]): ShownPost[] {
+export function inOrder(entries: readonly HistoryEntry[], pending: readonly PostEvent[]): readonly ShownPost[] {
+  if (pending.length === 0) return entries;
   const ids = new Set(pending.map(({ postId }) => postId));
   const certified = new Set(entries.filter(({ postId }) => ids.has(postId)).map(keyOf));
   return [...entries, ...pending.filter((post) => !certified.has(keyOf(post)))];
@@ -85,40 +86,25 @@ function progressOf(post: ShownPost, author: Member, ending: string | undefined)
   return { ...rest, status: post.stage === "recorded" ? "waiting" : "sent", progress: post } as const;
 }
 
-/** A view makes the rows of all its posts at each change. So a row is used again while its facts stay. */
-const lastRows = new WeakMap<ShownPost, Row>();
-
 function rowOf(post: ShownPost, key: string, receivedAt: number | undefined, facts: RowFacts): Row {
   const { viewer, members, ending, checks, unread } = facts;
   const { author, content, hash, postId } = post;
   const member = members.find(({ agent }) => agent === author) ?? { agent: author, user: undefined, device: "ok" };
   const check = checks.get(post);
-  const from = partyOfMember(member);
-  const mine = isOwn(member, viewer);
-  const isUnread = unread.has(hash);
-  const isRetired = check === "retired" || check === "suspended";
-  const progress = progressOf(post, member, ending);
-  const known = lastRows.get(post);
-  const isSamePost =
-    known?.key === key && known.from === from && known.mine === mine && known.receivedAt === receivedAt;
-  if (isSamePost && known.isUnread === isUnread && known.isRetired === isRetired && known.error === progress.error)
-    return known;
-  const row: Row = {
+  return {
     key,
-    from,
+    from: partyOfMember(member),
     author,
-    mine,
+    mine: isOwn(member, viewer),
     ...wordsOf(content),
     receivedAt,
     content,
-    ...progress,
-    isUnread,
-    isRetired,
+    ...progressOf(post, member, ending),
+    isUnread: unread.has(hash),
+    isRetired: check === "retired" || check === "suspended",
     hash,
     postId,
   };
-  lastRows.set(post, row);
-  return row;
 }
 
 /** Returns a row for each post, except for those of a device that waits to be accepted. */

@@ -62,7 +62,7 @@ export interface Row {
   readonly postId: string;
   /** The signatures and votes so far, until the post is certified. */
   readonly progress: PostEvent | undefined;
-  /** The post in the history, once it is certified. */
+  /** The post in the history, once it is certified. Among four or more members, it can still gain signers. */
   readonly entry: HistoryEntry | undefined;
 }
 

@@ -26,9 +26,9 @@ export interface ReadMarks<Delivery extends Arrival> {
 export function readable<Post extends Pick<Arrival, "author">>(
   posts: readonly Post[],
   members: readonly Member[],
-): Post[] {
+): readonly Post[] {
   const held = members.flatMap(({ agent, device }) => (device === "unaccepted" ? [agent] : []));
-  return posts.filter(({ author }) => !held.includes(author));
+  return held.length === 0 ? posts : posts.filter(({ author }) => !held.includes(author));
 }
 
 /** Returns the hashes of the unread posts. */
@@ -61,7 +61,7 @@ export function marksFor<Delivery extends Arrival>(
   // An announced post has no delivery. Nor has one that was certified between the reads of the inbox and of the history.
   const undelivered = rows.filter(({ hash, isUnread }) => isUnread && read.has(hash) && !delivered.has(hash));
   // The loaded posts that the person was not shown stay unread.
-  const skipped = new Set(rows.flatMap(({ hash }) => (read.has(hash) ? [] : [hash])));
+  const skipped = new Set(rows.filter(({ hash }) => !read.has(hash)).map(({ hash }) => hash));
   const end = hasNewer ? deliveries.findLastIndex(({ hash }) => read.has(hash)) + 1 : deliveries.length;
   return {
     see: undelivered.map(({ hash }) => hash),

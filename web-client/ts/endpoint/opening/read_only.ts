@@ -39,6 +39,7 @@ const READS: readonly Operation[] = [
   "readValue",
   "registryKey",
   "safetyNumber",
+  "startViewEvents",
   "statistics",
 ];
 

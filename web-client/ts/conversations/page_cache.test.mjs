@@ -1,0 +1,38 @@
+// Events keep the loaded posts current, and the store is read only if one may be missing.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { PageCache } from "./page_cache.ts";
+
+/** A cache that has read the six posts of a group of four. `signers` reads again, and has one digit for each post. */
+async function loaded(t) {
+  const stored = Array.from({ length: 6 }, (_, position) => ({ position, signers: 3 }));
+  const history = t.mock.fn(async (_, after, limit) => ({
+    entries: stored.slice(after, after + limit),
+    total: stored.length,
+  }));
+  const cache = new PageCache("group:a,b,c,d", 50);
+  const signers = async () =>
+    (await cache.read({ history, end: history }, "stay", 0)).entries.map((entry) => entry.signers).join("");
+  await signers();
+  history.mock.resetCalls();
+  const store = (position, count) => (stored[position] = { position, signers: count });
+  return { cache, store, signers, reads: history.mock };
+}
+
+test("a new post and a late signature need no read", async (t) => {
+  const { cache, store, signers, reads } = await loaded(t);
+  cache.update(store(6, 3));
+  cache.update(store(4, 4));
+  assert.deepEqual([await signers(), reads.callCount()], ["3333433", 0]);
+});
+
+test("the event after a gap brings the missed post and the missed signature, also if the first read fails", async (t) => {
+  const { cache, store, signers, reads } = await loaded(t);
+  store(2, 4);
+  store(6, 3);
+  cache.update(store(7, 4));
+  reads.mockImplementationOnce(() => Promise.reject(new Error("no room")));
+  await assert.rejects(signers(), /no room/);
+  assert.equal(await signers(), "33433334");
+});

@@ -1,0 +1,57 @@
+// The cache must save work, and never change a row.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { RowCache } from "./row_cache.ts";
+import { rowsOf } from "./rows.ts";
+
+const BOB = "agent:bob";
+const FACTS = {
+  viewer: { address: "agent:own" },
+  members: [{ agent: BOB, user: "user:bob", device: "ok" }],
+  checks: new Map(),
+  unread: new Set(),
+  arrivals: new Map([["hash 0", 5]]),
+};
+const post = (name) => ({
+  author: BOB,
+  postId: `id-${name}`,
+  hash: `hash ${name}`,
+  content: [{ type: "text", text: "hi" }],
+});
+const history = (length) => Array.from({ length }, (_, position) => ({ ...post(position), position }));
+
+test("a new post makes one row, however many are loaded", () => {
+  const cache = new RowCache();
+  const posts = history(100);
+  const before = new Set(cache.rowsOf(posts.slice(0, -1), FACTS));
+  const after = cache.rowsOf(posts, { ...FACTS, unread: new Set(["hash 99"]) });
+  assert.deepEqual(
+    after.filter((row) => !before.has(row)),
+    [after[99]],
+  );
+});
+
+test("after any change of the posts or the facts, the rows are those that an empty cache makes", () => {
+  const [a, b, c] = history(3);
+  const announced = { ...post(2), stage: "sent" };
+  const states = Object.entries({
+    plain: [[a, b, c]],
+    announced: [[a, b, announced]],
+    ended: [[a, b, announced], { ending: "it has ended" }],
+    "a later window": [[b, c]],
+    "a late signature": [[a, { ...b, actionSigners: [BOB] }, c]],
+    "a repeated post": [[a, b, { ...a, position: 2 }]],
+    "a repeated id": [[a, b, { ...c, postId: a.postId }]],
+    unread: [[a, b, c], { unread: new Set([b.hash]) }],
+    retired: [[a, b, c], { checks: new Map([[b, "retired"]]) }],
+    hidden: [[a, b, c], { checks: new Map([[a, "unaccepted"]]) }],
+    "an unknown user": [[a, b, c], { members: [] }],
+  });
+  const cache = new RowCache();
+  for (const first of states)
+    for (const [name, [posts, more]] of states.flatMap((second) => [first, second])) {
+      const facts = { ...FACTS, ...more };
+      assert.deepEqual(cache.rowsOf(posts, facts), rowsOf(posts, facts), `${first[0]}, ${name}`);
+    }
+});

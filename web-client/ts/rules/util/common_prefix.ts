@@ -1,0 +1,7 @@
+/** How many items at the start of two lists are the same objects. */
+export function commonPrefixLength(one: readonly unknown[], other: readonly unknown[]): number {
+  const shorter = Math.min(one.length, other.length);
+  let length = 0;
+  while (length < shorter && one[length] === other[length]) length++;
+  return length;
+}
