@@ -117,7 +117,6 @@ function Conversation(props: ConversationProps): ReactNode {
         />
       </div>
       <Timeline
-        address={address}
         own={own}
         view={view}
         progress={progress}

@@ -40,8 +40,7 @@ export function useExport(view: ConversationSnapshot & ConversationActions, show
     if (endpoint === undefined) return;
     setFile(undefined);
     const fingerprint = await fingerprintOf(await endpoint.registryKey());
-    // The answer of a blocked member would not be read.
-    const made = await view.export(view.isBlocked ? { signal, confirm: false } : { signal });
+    const made = await view.export({ signal });
     const silent = view.members.filter(({ agent }) => agent !== endpoint.address && !made.confirmedBy.includes(agent));
     const unconfirmed = partiesOf(silent);
     setFile({ href: URL.createObjectURL(made), unconfirmed, hasTimestamp: made.timestamp !== undefined, fingerprint });

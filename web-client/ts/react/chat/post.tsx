@@ -1,6 +1,6 @@
 /** One post of a chat: its author, all that it says, and the line below with its time and how far it is signed. */
 import { memo, type ReactNode, useEffect, useRef, useState } from "react";
-import type { AgentAddress, HistoryEntry, Party } from "../../rules/types.js";
+import type { AgentAddress, Party } from "../../rules/types.js";
 import type { Row } from "../../conversations/rules/types.js";
 import { PostFile } from "./files.js";
 import { Avatar, Names } from "./names.js";
@@ -21,8 +21,6 @@ export interface Signer {
 
 interface PostProps extends Relation {
   readonly row: Row;
-  /** The post in the history, if it has got further signatures since the row was made. */
-  readonly laterEntry: HistoryEntry | undefined;
   readonly isReplaced: boolean;
   /** Whether the post above has the same author. */
   readonly continues: boolean;
@@ -80,8 +78,7 @@ function Step({ kind, done, members, show }: StepProps): ReactNode {
 
 /** Each signature changes one row, and the others are not rendered again. */
 export const Post = /* @__PURE__ */ memo(function Post(props: PostProps): ReactNode {
-  const { laterEntry, repliedTo, continues, isLast, members, scroller, renderDetails, show } = props;
-  const row = laterEntry === undefined ? props.row : { ...props.row, entry: laterEntry };
+  const { row, repliedTo, continues, isLast, members, scroller, renderDetails, show } = props;
   const { words } = show;
   const [isOpen, setIsOpen] = useState(false);
   const item = useRef<HTMLLIElement>(null);

@@ -1,6 +1,6 @@
 /** The scrolling part of a chat: its posts in their order, the button for older ones, and the marks of what is new. */
 import { Fragment, type KeyboardEvent, type ReactNode, useMemo } from "react";
-import type { Address, AgentAddress } from "../../rules/types.js";
+import type { AgentAddress } from "../../rules/types.js";
 import { partyOfMember } from "../../conversations/rules/membership.js";
 import type { ConversationSnapshot, Row } from "../../conversations/rules/types.js";
 import type { ConversationActions } from "../../conversations/types.js";
@@ -8,11 +8,9 @@ import { Post, type Signer } from "./post.js";
 import type { Presenter } from "./presenter.js";
 import { withRelations } from "./rules/post.js";
 import { Button } from "./task.js";
-import { useLateSigners } from "./use_late_signers.js";
 import type { ReadProgressState } from "./use_read_progress.js";
 
 interface TimelineProps {
-  readonly address: Address;
   readonly own: AgentAddress | undefined;
   readonly view: ConversationSnapshot & ConversationActions;
   readonly progress: ReadProgressState;
@@ -21,11 +19,10 @@ interface TimelineProps {
   readonly show: Presenter;
 }
 
-export function Timeline({ address, own, view, progress, renderDetails, renderAfter, show }: TimelineProps): ReactNode {
+export function Timeline({ own, view, progress, renderDetails, renderAfter, show }: TimelineProps): ReactNode {
   const { rows, hasOlder, isLoading, error } = view;
   const { scroller } = progress;
   const { words } = show;
-  const later = useLateSigners(address, view);
   const members = useMemo((): Signer[] => {
     const all = view.members.map((one) => ({ agent: one.agent, party: partyOfMember(one), isOwn: one.agent === own }));
     return all.sort((one, other) => Number(other.isOwn) - Number(one.isOwn));
@@ -40,7 +37,6 @@ export function Timeline({ address, own, view, progress, renderDetails, renderAf
         {isFirstNew && <li className="conclave-first-new">{words.firstNew}</li>}
         <Post
           row={row}
-          laterEntry={row.entry && later.get(row.entry.position)}
           repliedTo={repliedTo}
           isCrossed={isCrossed}
           isReplaced={progress.isReplaced(row)}

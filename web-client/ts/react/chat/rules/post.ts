@@ -1,6 +1,6 @@
 /** What a chat says about one post besides its text: how far it is signed, which time to believe, and what it answers. Does no I/O. */
 import { type PostContext, readContext } from "../../../rules/content/read.js";
-import type { AgentAddress, HistoryEntry } from "../../../rules/types.js";
+import type { AgentAddress } from "../../../rules/types.js";
 import type { ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
 
 /** An author's date that is this close to the backend's time says nothing more. */
@@ -41,10 +41,6 @@ export function signersOf({ entry, progress }: Pick<Row, "entry" | "progress">):
     stored: entry.durabilitySigners.map(({ agent }) => agent),
   };
 }
-
-/** Whether a certified post may still get a member's signature or vote. */
-export const lacksSigners = ({ actionSigners, durabilitySigners }: HistoryEntry, members: number): boolean =>
-  Math.min(actionSigners.length, durabilitySigners.length) < members;
 
 /** A post's times, in milliseconds since the epoch. */
 export interface Times {
