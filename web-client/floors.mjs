@@ -1,10 +1,18 @@
 // Who may import whom in @conclave/client, as rules for dependency-cruiser. `npm run lint` checks them.
 // Imports of types count too.
 
+import fs from "node:fs";
+
 const TS = "^web-client/ts/";
 
 /** The wasm module with its glue, and the two scripts that must lie beside it. */
 const BESIDE_THE_MODULE = [`${TS}(module_address|worker_starters)\\.ts$`, "/conclave_web_client(\\.js|_bg\\.wasm)$"];
+
+/** The files whose types the module's declarations import. dependency-cruiser does not read those, so this finds them in the Rust. */
+const NAMED_BY_THE_MODULE = fs
+  .globSync("web-client/src/**/*.rs")
+  .flatMap((file) => [...fs.readFileSync(file, "utf8").matchAll(/import\('\.\/([\w/]+)\.js'\)/g)])
+  .map(([, name]) => `${TS}${name}\\.ts$`);
 
 /** The one library that a rule imports. The package has it only in the script of that rule. */
 const BIDI_LIBRARY = "node_modules/bidi-js/";
@@ -61,6 +69,13 @@ export default {
       severity: "error",
       from: {},
       to: { circular: true },
+    },
+    {
+      name: "no-cycle-through-the-module",
+      comment: "Move the type that the Rust names into wasm/results.ts.",
+      severity: "error",
+      from: { path: NAMED_BY_THE_MODULE },
+      to: { path: "/conclave_web_client\\.js$", reachable: true },
     },
     {
       name: "the-core-imports-no-feature",

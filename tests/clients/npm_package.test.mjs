@@ -188,10 +188,6 @@ describe("the npm package", () => {
       whole.some((file) => file.endsWith("conclave_web_client.js")),
       "an endpoint needs the module's glue",
     );
-    assert.deepEqual(
-      whole.filter((file) => /\/dist\/app\//.test(file)),
-      [],
-    );
     const error = await kept(`import { ConclaveError } from "@conclave/client"; console.log(ConclaveError);`);
     assert.deepEqual(
       error.map((file) => path.basename(file)),

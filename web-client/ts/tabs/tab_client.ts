@@ -288,7 +288,7 @@ export class TabClient implements EndpointClient {
     this.#presence.resumeAfter(delayMs);
   }
 
-  /** Leaves the store. The locks, the worker and the database are released in the same event; see `page_lifecycle.ts`. */
+  /** Leaves the store. The locks, the worker and the database are released in the same event; see `hosts/browser/page_lifecycle.ts`. */
   #suspend(): void {
     this.#disconnect();
     // Expected: a failure to close, which `Ownership.ended` also reports.
