@@ -24,8 +24,10 @@ import type { UserAddress } from "../../rules/types.js";
 /**
  * Selects a store: by `url` and `name`, by `url` and `user`, by `storageName`, or by its file. With only `url`, it is the store of
  * the user who is logged in. A store in memory needs `store`, and `url` or `storageName`.
+ *
+ * @inlineType WasmSource
  */
-export type StoreOptions = { readonly wasm?: WasmSource | undefined; readonly confirmAddress?: boolean } & (
+export type StoreOptions = { readonly wasm?: WasmSource; readonly confirmAddress?: boolean } & (
   | (HttpOptions & {
       readonly name?: string;
       readonly user?: UserAddress | undefined;
