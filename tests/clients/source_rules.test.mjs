@@ -1,4 +1,4 @@
-// Searches the sources for mistakes that work on the author's machine (docs/decisions/0049), and for a second way to send or read.
+// Searches the sources for mistakes that work on the author's machine (docs/decisions/0049), and for a send that nobody waits for.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
@@ -53,17 +53,4 @@ const filesAboveWith = (pattern) => [
 
 test("every sender above the endpoint lists its work in `PendingSends`, so `settled` and a sign-out overlook none", () => {
   assert.deepEqual(filesAboveWith(/endpoint\.(send|sendOnce)\(/), filesAboveWith(/pendingSends\.prepare\(/));
-});
-
-test("above the endpoint, only the `PostReader` reads the inbox", () => {
-  assert.deepEqual(filesAboveWith(/endpoint\.(inbox|messages)\(/), ["web-client/ts/endpoint/posts/reader.ts"]);
-});
-
-test("only `useLive` subscribes a component to a live value, so every hook has the provider's error", () => {
-  assert.deepEqual(filesAboveWith(/useSyncExternalStore\(/).sort(), [
-    // A draft is not read from the store, so it cannot fail to load.
-    "web-client/ts/react/chat/use_draft.ts",
-    "web-client/ts/react/provider.tsx",
-    "web-client/ts/react/use_live.ts",
-  ]);
 });

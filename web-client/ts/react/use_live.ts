@@ -1,6 +1,6 @@
 /**
  * Every hook that follows a `Live` value must also work on a server, before the endpoint has opened, and when it cannot be opened. They
- * share this one, and `tests/clients/source_rules.test.mjs` keeps out a hook that subscribes by itself.
+ * share this one, and the lint keeps out a hook that subscribes by itself.
  */
 import { useMemo, useSyncExternalStore } from "react";
 import { type Live, withError } from "../conversations/live.js";
