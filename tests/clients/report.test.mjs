@@ -5,7 +5,7 @@ import fs from "node:fs";
 import { test } from "node:test";
 import { calculateJwkThumbprintUri } from "jose";
 import { checkExport, fingerprintOf, reportText } from "../../target/client-package/dist/verify.js";
-import { explain } from "../../target/client-package/dist/evidence/wording.js";
+import { explainExport } from "../../target/client-package/dist/evidence/wording.js";
 import { compare } from "../../www/verify/comparison.ts";
 
 const read = (file) => fs.readFileSync(new URL(`../../${file}`, import.meta.url), "utf8");
@@ -89,9 +89,10 @@ test("a bare history and a stripped one need a key, and prove neither their end 
 test("a confirmation of an earlier post, with an old or future date, or that may hide a post, does not count in full", async () => {
   const { result } = await check(sample);
   const supportWith = (change) =>
-    explain({ ...result, complete: result.complete.with(1, { ...result.complete[1], ...change }) }, true).findings.find(
-      ({ topic }) => topic === "completeness",
-    ).support;
+    explainExport(
+      { ...result, complete: result.complete.with(1, { ...result.complete[1], ...change }) },
+      true,
+    ).findings.find(({ topic }) => topic === "completeness").support;
   assert.deepEqual(
     [
       {},
@@ -107,7 +108,7 @@ test("a confirmation of an earlier post, with an old or future date, or that may
 test("the verdict begins with what is proved and by whom, and then says who has not confirmed the end", async () => {
   const { result } = await check(sample);
   const { posts, complete } = result;
-  const headlineWith = (change, isKeyTrusted = true) => explain({ ...result, ...change }, isKeyTrusted).headline;
+  const headlineWith = (change, isKeyTrusted = true) => explainExport({ ...result, ...change }, isKeyTrusted).headline;
   const proved = `These ${posts.length} messages, in this order, are signed by buyer, courier and supplier`;
   const others = complete.filter(({ agent }) => agent !== "agent:supplier");
   assert.equal(headlineWith({}), proved);
@@ -131,7 +132,7 @@ test("a date that contradicts another costs the colour, and a soft hyphen in a w
   const { result } = await check(sample);
   const [text, context] = result.posts[1].content;
   const reportWith = (...content) =>
-    explain({ ...result, posts: result.posts.with(1, { ...result.posts[1], content }) }, true);
+    explainExport({ ...result, posts: result.posts.with(1, { ...result.posts[1], content }) }, true);
   const pasted = reportWith({ type: "text", text: "Auftrags\xadbestätigung" }, context);
   assert.doesNotMatch(pasted.headline, /but/);
   assert.match(pasted.remarks.join(), /^Soft hyphens/);
@@ -165,7 +166,7 @@ test("a comparison does not hide that one of the files was dated after a signer'
   const { posts, members } = honest.result;
   const reportWith = (change) => {
     const result = { ...honest.result, ...change };
-    return { ...honest, ...explain(result, true), result };
+    return { ...honest, ...explainExport(result, true), result };
   };
   const states = [{ agent: members[0].agent, state: "retired", since: "2026-01-02T03:04:05Z" }];
   const fork = [posts[0], { ...posts[1], recordHash: "another" }];
@@ -221,7 +222,7 @@ async function reportOnFirstPost(change) {
   const report = await check(sample, { key });
   const { posts } = report.result;
   const first = { ...posts[0], content: change(posts[0].content) };
-  return { ...report, ...explain({ ...report.result, posts: posts.with(0, first) }, true) };
+  return { ...report, ...explainExport({ ...report.result, posts: posts.with(0, first) }, true) };
 }
 
 test("words in a further field of a context are shown, and the file is not green", async () => {

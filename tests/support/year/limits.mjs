@@ -1,7 +1,7 @@
 // The limits of the simulated year. They are small, so that they meet. A test checks that the years reach each of them.
 
 export const SMALL_LIMITS = {
-  // The client's `Limits`.
+  // The client's `ViewLimits`.
   rowsPerPage: 3,
 
   /** The uncertified posts that the engine takes in one conversation. */

@@ -9,7 +9,7 @@
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { isUser, looksLikeDevice } from "../rules/addresses.js";
 import { hasCode } from "../rules/errors.js";
-import { errorFields, type Fields } from "../rules/log/line.js";
+import { errorFields, type LogFields } from "../rules/log/line.js";
 import type { Level } from "../rules/log/logger.js";
 import type { AgentAddress, Content, Delivery, UserAddress } from "../rules/types.js";
 import { userKey } from "../rules/users/principal.js";
@@ -18,7 +18,7 @@ import type { PostReader } from "../endpoint/posts/reader.js";
 import { userOfKey } from "../users/directory.js";
 import type { Judge } from "../users/judge.js";
 import { Replier } from "./reply.js";
-import { type Job, type Rank, type Step, FairScheduler } from "./rules/fair_scheduler.js";
+import { type Job, type Rank, type MessageStep, FairScheduler } from "./rules/fair_scheduler.js";
 import type { MessageHandler, ServeEvent, ServeOptions } from "./types.js";
 
 const FIRST_RETRY_MS = 1_000;
@@ -44,7 +44,7 @@ interface ServerParts {
 interface Hosting {
   readonly firstRetryMs?: number;
   /** Gets the error of each event but `dropped`, with the ids for the log. */
-  readonly onError?: (error: unknown, ids: Fields) => void;
+  readonly onError?: (error: unknown, ids: LogFields) => void;
   /** Limits the replies that one party can cause. */
   readonly replies?: {
     /** Why the party's messages must wait, if they must. */
@@ -68,7 +68,7 @@ interface Work extends Job {
 }
 
 /** After `hold`, a message is checked again soon. `hold-for-device` waits for a device to be accepted or to answer, which may take days. */
-type Next = Step | "hold" | "hold-for-device" | "done";
+type Next = MessageStep | "hold" | "hold-for-device" | "done";
 
 export class Server {
   readonly #endpoint: Endpoint;
@@ -163,7 +163,7 @@ export class Server {
   }
 
   /** Never rejects. */
-  async #take(work: Work, step: Step): Promise<void> {
+  async #take(work: Work, step: MessageStep): Promise<void> {
     const { id, sender } = work;
     try {
       const next = await (step === "check"

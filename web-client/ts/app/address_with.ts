@@ -9,7 +9,7 @@ import { type CancelOptions, checkCancel } from "./devices.js";
 import type { Directory } from "../users/directory.js";
 import { checkDevice } from "../users/rules/judgement.js";
 import { addressesOf, checkSize, groupOf, isAgentAddress, quoted } from "../conversations/rules/address.js";
-import { checkMembership, type Member } from "../conversations/rules/membership.js";
+import { checkMembership, type MemberFacts } from "../conversations/rules/membership.js";
 
 /**
  * Returns the address of a conversation with these users and agents: `group:` with all names, also for two. So every member can open
@@ -37,7 +37,7 @@ export async function addressWith(
   const others = parseParties(members).filter((party) => party !== partyOf(endpoint) && party !== endpoint.address);
   checkSize(others.length + 1);
   options.signal?.throwIfAborted();
-  const find = async (party: Party): Promise<Member> =>
+  const find = async (party: Party): Promise<MemberFacts> =>
     isUser(party) ? lastOpened(directory, party) : { agent: party, user: await directory.userOf(party), device: "ok" };
   const found = await abortable(Promise.all(others.map(find)), options.signal);
   const { address, sharedAddress } = addressesOf(groupOf(found.map(({ agent }) => agent)), endpoint.address);
@@ -57,7 +57,7 @@ function parseParties(members: unknown): Party[] {
   return [...new Set<Party>(members)];
 }
 
-async function lastOpened(directory: Directory, user: UserAddress): Promise<Member> {
+async function lastOpened(directory: Directory, user: UserAddress): Promise<MemberFacts> {
   const devices = await directory.byLastOpening(user);
   const device = devices.find((one) => checkDevice(one) === "ok");
   if (device === undefined) {

@@ -7,7 +7,7 @@ import type { Address, AgentAddress } from "../rules/types.js";
 import { notLeft, withUnsentPosts } from "../rules/unsent.js";
 import { findEnding } from "../conversations/roster.js";
 import { membersOf } from "../conversations/rules/address.js";
-import type { Member } from "../conversations/rules/membership.js";
+import type { MemberFacts } from "../conversations/rules/membership.js";
 import type { Directory } from "../users/directory.js";
 
 const WAIT_MS = 10_000;
@@ -60,7 +60,7 @@ export class SignOut {
 
   /** It goes by the stored device lists, and makes no lookup. */
   async #hasEnded(address: Address): Promise<boolean> {
-    const memberOf = async (agent: AgentAddress): Promise<Member> => {
+    const memberOf = async (agent: AgentAddress): Promise<MemberFacts> => {
       const retired = await this.#directory.findRetired(agent);
       return { agent, user: retired?.user, device: retired ? "retired" : "ok" };
     };

@@ -21,7 +21,7 @@ import { call, groups, type Rpc, TOPIC_BYTES_MAX } from "./calls.js";
 import { configurationOf } from "./configuration.js";
 import { cursorToWire, envelopeToWire, topicToWire } from "./envelopes.js";
 import { backendError, publishError } from "./failure.js";
-import { type CallOptions, checkOptions, type ConnectOptions } from "./options.js";
+import { type CallOptions, checkBackendOptions, type ConnectOptions } from "./options.js";
 import { Query, type QueryOptions } from "./query.js";
 import { GET_CONFIGURATION, GET_INBOX_IDS, PUBLISH, QUERY, QUERY_NEWEST, VERIFY } from "./rpcs.js";
 import { settle } from "./settle.js";
@@ -86,7 +86,7 @@ export class Backend {
    * @throws {@link ConclaveError}, or the signal's reason.
    */
   static async connect(options: ConnectOptions): Promise<Backend> {
-    checkOptions.connect(options);
+    checkBackendOptions.connect(options);
     const { url, credential, timeoutMs = TIMEOUT_MS, signal } = (options as ConnectOptions | undefined) ?? { url: "" };
     if (!(Number.isSafeInteger(timeoutMs) && timeoutMs > 0 && timeoutMs <= TIMEOUT_MS_MAX)) {
       throw new ConclaveError("invalid-argument", `\`timeoutMs\` is a whole number from 1 to ${TIMEOUT_MS_MAX}.`);
@@ -112,7 +112,7 @@ export class Backend {
    * @throws {@link PublishError}, whose `isRefused` is true if nothing was stored, or the signal's reason.
    */
   async publish(envelopes: readonly Envelope[], options: CallOptions = {}): Promise<readonly EnvelopeMeta[]> {
-    checkOptions.publish(options);
+    checkBackendOptions.publish(options);
     const request = publishRequest(envelopes, this.configuration);
     try {
       const metas = await this.#call(PUBLISH, request, options);
@@ -137,7 +137,7 @@ export class Backend {
     envelopes: readonly Envelope[],
     options: CallOptions & { readonly after?: bigint } = {},
   ): Promise<readonly Settlement[]> {
-    checkOptions.settle(options);
+    checkBackendOptions.settle(options);
     const { after = 0n, ...calling } = options;
     return settle(arrayOf("envelopes", envelopes, invalid), {
       query: (topics) =>
@@ -155,7 +155,7 @@ export class Backend {
    * @throws {@link ConclaveError} `invalid-argument`; iterating throws {@link ConclaveError} or the signal's reason.
    */
   query(topics: Topics, options: QueryOptions = {}): Query {
-    checkOptions.query(options);
+    checkBackendOptions.query(options);
     for (const [name, value] of Object.entries({ limit: options.limit, pageSize: options.pageSize })) {
       if (value !== undefined && !(Number.isSafeInteger(value) && value > 0)) {
         throw new ConclaveError("invalid-argument", `\`${name}\` is a whole number of at least 1.`);
@@ -178,7 +178,7 @@ export class Backend {
       readonly metadataOnly?: boolean;
     } = {},
   ): Promise<ReadonlyMap<Topic, StoredEnvelope>> {
-    checkOptions.newest(options);
+    checkBackendOptions.newest(options);
     const { maxNewestFullTopics, maxNewestMetadataTopics, maxRequestBytes } = this.configuration.limits;
     const includeFullEnvelope = options.metadataOnly !== true;
     const count = includeFullEnvelope ? maxNewestFullTopics : maxNewestMetadataTopics;
@@ -207,7 +207,7 @@ export class Backend {
    * @throws {@link ConclaveError} `invalid-argument`
    */
   subscribe(topics: Topics = [], options: SubscribeOptions = {}): Subscription {
-    checkOptions.subscribe(options);
+    checkBackendOptions.subscribe(options);
     const { signal, onRetry } = options;
     return new Subscription(
       this[CONNECTION],
@@ -227,7 +227,7 @@ export class Backend {
     identifiers: readonly Identifier[],
     options: CallOptions = {},
   ): Promise<readonly (string | undefined)[]> {
-    checkOptions.call(options);
+    checkBackendOptions.call(options);
     const { maxLookupIdentifiers } = this.configuration.limits;
     const write = ({ identifier, kind }: Identifier) =>
       sized(IdentifierSchema, { identifier, identifierKind: numberOf(IdentifierKind, kind) });
@@ -245,7 +245,7 @@ export class Backend {
     signatures: readonly WalletSignature[],
     options: CallOptions = {},
   ): Promise<readonly WalletVerdict[]> {
-    checkOptions.call(options);
+    checkBackendOptions.call(options);
     const { maxScwSignatures } = this.configuration.limits;
     const write = (signature: WalletSignature) => sized(WalletSignatureSchema, signature);
     const entries = encodeAll("signatures", write, ["accountId", "hash", "signature"], signatures, invalid);

@@ -2,7 +2,7 @@
  * A call to the backend can fail for a moment, or be larger than the deployment allows. This retries unary calls, and splits them into
  * batches that fit.
  */
-import type { CallOptions, Connection } from "./transport/connection.js";
+import type { UnaryOptions, Connection } from "./transport/connection.js";
 import { limitDelayOf } from "./transport/details.js";
 import type { DescMessage, DescMethod, MessageInitShape, MessageShape } from "./transport/protobuf.js";
 import { delayAfter, isRetryable } from "./transport/retry.js";
@@ -43,7 +43,7 @@ export async function call<Request, Response>(
   connection: Connection,
   rpc: Rpc<Request, Response>,
   value: NoInfer<Request>,
-  options: CallOptions,
+  options: UnaryOptions,
 ): Promise<Response> {
   const request = rpc.encode(value);
   for (let attempt = 1; ; attempt += 1) {
@@ -64,7 +64,7 @@ export function callOnce<Request, Response>(
   connection: Connection,
   rpc: Rpc<Request, Response>,
   value: NoInfer<Request>,
-  options: CallOptions,
+  options: UnaryOptions,
 ): Promise<Response> {
   return send(connection, rpc, rpc.encode(value), options);
 }
@@ -73,7 +73,7 @@ async function send<Response>(
   connection: Connection,
   rpc: Rpc<never, Response>,
   request: Uint8Array,
-  options: CallOptions,
+  options: UnaryOptions,
 ): Promise<Response> {
   const { message } = await connection.unary(rpc.path, request, options);
   try {

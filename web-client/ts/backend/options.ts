@@ -30,7 +30,7 @@ export interface CallOptions {
 const invalidArgument = (message: string) => new ConclaveError("invalid-argument", message);
 
 /** @internal */
-export const checkOptions = {
+export const checkBackendOptions = {
   connect: optionCheck<ConnectOptions>(
     { url: true, credential: true, credentials: true, headers: true, fetch: true, timeoutMs: true, signal: true },
     invalidArgument,

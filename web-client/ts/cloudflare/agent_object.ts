@@ -8,7 +8,7 @@
  */
 import { DurableObject } from "cloudflare:workers";
 import { hasCode, invalidOptions } from "../rules/errors.js";
-import { errorFields, type Fields } from "../rules/log/line.js";
+import { errorFields, type LogFields } from "../rules/log/line.js";
 import wasm from "../conclave_web_client_bg.wasm";
 import type { Endpoint, EndpointOptions, OpenOptions } from "../endpoint/endpoint.js";
 import { createLog } from "../endpoint/log.js";
@@ -29,7 +29,7 @@ import { restartMaintenance } from "./maintenance.js";
 import { ownBackend } from "./own_backend.js";
 import { PendingWebhooks } from "./pending_webhooks.js";
 import { ReplyBudget } from "./reply_budget.js";
-import { type Answer, answerWith } from "./rules/answer.js";
+import { type JsonResponse, answerWith } from "./rules/answer.js";
 import type { Erasure } from "./rules/erasure.js";
 import { nameTaken, parseFormerly } from "./rules/succession.js";
 import { Schedule } from "./schedule.js";
@@ -109,7 +109,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   #log = createLog(undefined, this.ctx.id.name);
 
   /** In a task of its own, so that an error in `onError` cannot stop the agent. */
-  readonly #report = (error: unknown, ids?: Fields): void =>
+  readonly #report = (error: unknown, ids?: LogFields): void =>
     void Promise.resolve().then(() => this.onError(error, ids));
 
   /**
@@ -194,12 +194,12 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   }
 
   /** @internal A call that `routeOperator` has admitted. */
-  conclaveErase(erasure: Erasure): Promise<Answer> {
+  conclaveErase(erasure: Erasure): Promise<JsonResponse> {
     return answerWith(() => this.#useOpened((opened) => eraseUser(this.ctx.storage, opened, erasure)));
   }
 
   /** @internal The operator's check, which `routeOperator` has admitted. An agent that fails is an answer too. */
-  async conclaveHealth(): Promise<Answer> {
+  async conclaveHealth(): Promise<JsonResponse> {
     const problems = await this.#useOpened(({ endpoint }) => requireListed(endpoint)).then(
       () => [],
       (thrown: unknown) => [problemOf(thrown)],

@@ -11,7 +11,7 @@ import type { WebhookTarget } from "../endpoint/push/targets.js";
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import { sleepOrThrow, startTimer } from "../time/timer.js";
 import { hasCode } from "../rules/errors.js";
-import { errorFields, type Fields } from "../rules/log/line.js";
+import { errorFields, type LogFields } from "../rules/log/line.js";
 import type { Message } from "../rules/types.js";
 import { abortable, linkedController } from "../rules/util/abort.js";
 import { CoalescingTask } from "../rules/util/coalescing_task.js";
@@ -59,7 +59,7 @@ const cacheOf = (endpoint: Endpoint): ConversationCache => endpoint.conversation
 export interface App {
   readonly onMessage: MessageHandler;
   /** `ids` say in the log what has failed. */
-  readonly onError: (error: unknown, ids?: Fields) => void;
+  readonly onError: (error: unknown, ids?: LogFields) => void;
 }
 
 /** Ends when the endpoint closes. */

@@ -8,7 +8,7 @@ import { createLog } from "../endpoint/log.js";
 import { ConclaveError, type ErrorCode } from "../rules/errors.js";
 import { errorFields } from "../rules/log/line.js";
 import { readBody } from "../rules/util/read_body.js";
-import { type Answer, failure } from "./rules/answer.js";
+import { type JsonResponse, failure } from "./rules/answer.js";
 import { type Erasure, parseErasure } from "./rules/erasure.js";
 
 const PATH = /^\/conclave\/agent-operator\/(erase|health)\/?$/;
@@ -32,8 +32,8 @@ export interface RouteOperatorOptions {
 
 /** The methods of an `AgentObject` that this route calls. */
 interface AgentStub {
-  conclaveErase(erasure: Erasure): Promise<Answer>;
-  conclaveHealth(): Promise<Answer>;
+  conclaveErase(erasure: Erasure): Promise<JsonResponse>;
+  conclaveHealth(): Promise<JsonResponse>;
 }
 
 /**
@@ -66,7 +66,7 @@ async function answerCall(
   request: Request,
   agents: { getByName(name: string): object },
   { authenticateOperator }: RouteOperatorOptions,
-): Promise<Answer> {
+): Promise<JsonResponse> {
   const headers = new Headers(request.headers);
   if (headers.has("origin")) return refusal(403, "permission-denied", "this route is not for pages");
   // Cookies are no reason to refuse, because some programs return those of a proxy.
@@ -84,11 +84,11 @@ async function answerCall(
   }
 }
 
-async function answerHealth({ method }: Request, agent: AgentStub): Promise<Answer> {
+async function answerHealth({ method }: Request, agent: AgentStub): Promise<JsonResponse> {
   return method === "GET" ? agent.conclaveHealth() : refusal(405, "unimplemented", "this call takes only GET");
 }
 
-async function answerErase({ method, url, headers, body }: Request, agent: AgentStub): Promise<Answer> {
+async function answerErase({ method, url, headers, body }: Request, agent: AgentStub): Promise<JsonResponse> {
   if (method !== "POST") return refusal(405, "unimplemented", "this call takes only POST");
   if (new URL(url).search !== "") return refusal(400, "invalid-options", "this call has no parameters");
   if (!/^application\/json\s*(;\s*charset="?utf-8"?)?$/i.test(headers.get("content-type") ?? ""))
@@ -105,11 +105,11 @@ async function answerErase({ method, url, headers, body }: Request, agent: Agent
   return agent.conclaveErase(erasure);
 }
 
-const refusal = (status: number, code: ErrorCode, message: string): Answer =>
+const refusal = (status: number, code: ErrorCode, message: string): JsonResponse =>
   failure(new ConclaveError(code, message), status);
 
 /** The text of an unexpected error may be the app's, so only the log gets it. */
-function workerFailure(message: string, thrown: unknown): Answer {
+function workerFailure(message: string, thrown: unknown): JsonResponse {
   log.error(message, errorFields(thrown));
   return failure(new ConclaveError("unavailable", "the Worker has failed, and its log says why", { retryable: true }));
 }

@@ -7,7 +7,7 @@ import type { Address } from "../rules/types.js";
 import { commonPrefixLength } from "../rules/util/common_prefix.js";
 import type { HistoryChange } from "./changes.js";
 import { PageCache } from "./page_cache.js";
-import { endingOf, type Member } from "./rules/membership.js";
+import { endingOf, type MemberFacts } from "./rules/membership.js";
 import { RowCache } from "./rules/row_cache.js";
 import { inOrder, type ShownPost, uncertifiedIn } from "./rules/rows.js";
 import type { Row } from "./rules/types.js";
@@ -32,7 +32,7 @@ export interface LoadedConversation {
   /** Whether the last rows are newer than posts that the endpoint has not read yet. */
   readonly hasPreview: boolean;
   readonly source: Source;
-  readonly members: readonly Member[];
+  readonly members: readonly MemberFacts[];
   /** Whether retirements keep this agent from seeing another post certified. */
   readonly isEnded: boolean;
   readonly unread: number;

@@ -16,7 +16,7 @@ import { watchLists } from "../users/watch_lists.js";
 import type { Changes } from "./changes.js";
 import { LookupCache } from "./lookup_cache.js";
 import { agentsIn, isGroup, membersOf } from "./rules/address.js";
-import { type Member, partyOfMember } from "./rules/membership.js";
+import { type MemberFacts, partyOfMember } from "./rules/membership.js";
 import type { ShownPost } from "./rules/rows.js";
 
 /** How long `lookUp` makes its caller wait. */
@@ -58,7 +58,7 @@ export class People {
   }
 
   /** The members of a conversation, by the stored lists. Only a device that is in none of them is looked up. */
-  membersOf(address: Address): Promise<Member[]> {
+  membersOf(address: Address): Promise<MemberFacts[]> {
     return Promise.all(membersOf(address, this.#endpoint.address).map((agent) => this.#member(agent)));
   }
 
@@ -131,7 +131,7 @@ export class People {
     return (await this.#cache.get(key, () => this.#judge.check(address, post)))?.device ?? device;
   }
 
-  async #member(agent: AgentAddress): Promise<Member> {
+  async #member(agent: AgentAddress): Promise<MemberFacts> {
     const endpoint = this.#endpoint;
     if (agent === endpoint.address)
       return { agent, user: endpoint.user, device: endpoint.state.connection.isRetired ? "retired" : "ok" };
@@ -140,7 +140,7 @@ export class People {
     return member ?? { agent, user: undefined, device: checkOf({ kind: "unknown", asks: this.#directory.asks }) };
   }
 
-  async #read(agent: AgentAddress, maxAgeMs: number): Promise<Member> {
+  async #read(agent: AgentAddress, maxAgeMs: number): Promise<MemberFacts> {
     try {
       const device = await this.#directory.deviceOf(agent, maxAgeMs);
       if (device === undefined) return { agent, user: undefined, device: "ok" };

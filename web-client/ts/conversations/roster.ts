@@ -10,14 +10,14 @@ import type { Address, AgentAddress } from "../rules/types.js";
 import { DAY_MS, HOUR_MS } from "../rules/util/time.js";
 import { lengthOf } from "./page_cache.js";
 import { agentsIn } from "./rules/address.js";
-import { checkMembership, endingOf, type Member, omitsDevice } from "./rules/membership.js";
+import { checkMembership, endingOf, type MemberFacts, omitsDevice } from "./rules/membership.js";
 import type { Services } from "./services.js";
 
 /** The age up to which an open view uses its last lookup. */
 const AGE_MS_MAX = 60_000;
 
 /** Whether the Registry has not named a device's user. */
-const isUnknown = ({ agent, user, device }: Member): boolean =>
+const isUnknown = ({ agent, user, device }: MemberFacts): boolean =>
   looksLikeDevice(agent) && user === undefined && device !== "retired";
 
 export class Roster {
@@ -44,7 +44,7 @@ export class Roster {
    * Another member's device may get retired, and no event says so. The pause between the lookups doubles from a minute to a day. When a post
    * waits for a device, it begins again, and ends at an hour. It is `Infinity` if no other member is a device in use.
    */
-  nextLookupInMs(members: readonly Member[], awaited: readonly AgentAddress[]): number {
+  nextLookupInMs(members: readonly MemberFacts[], awaited: readonly AgentAddress[]): number {
     const { address, clock } = this.#services.endpoint;
     const devices = members.filter(({ agent, user, device }) => agent !== address && user && device !== "retired");
     if (devices.length === 0) return Infinity;
@@ -72,7 +72,7 @@ export class Roster {
   }
 
   /** @throws the errors of `checkMembership`, and those of a lookup that is needed to decide it. */
-  async checkMembership(): Promise<readonly Member[]> {
+  async checkMembership(): Promise<readonly MemberFacts[]> {
     const { endpoint, people } = this.#services;
     const written = this.#written;
     await endpoint.opened;
@@ -93,7 +93,7 @@ export class Roster {
   }
 
   /** An unknown device's card still shows whether it is the own user's. */
-  async #byItsCard(member: Member): Promise<Member> {
+  async #byItsCard(member: MemberFacts): Promise<MemberFacts> {
     const { endpoint, directory } = this.#services;
     const { user } = endpoint;
     const isOwn = isUnknown(member) && user !== undefined && (await directory.isDeviceOf(user, member.agent));
@@ -105,7 +105,7 @@ export class Roster {
 export async function findEnding(
   endpoint: Endpoint,
   address: Address,
-  members: readonly Member[],
+  members: readonly MemberFacts[],
 ): Promise<ConclaveError | undefined> {
   if (members.every(({ device }) => device !== "retired")) return undefined;
   return endingOf(members, endpoint.address, await lengthOf(endpoint, address));

@@ -10,7 +10,7 @@ import { ConclaveError } from "../rules/errors.js";
 import type { PlatformHost } from "../hosts/host.js";
 import { withDeadline } from "../time/timer.js";
 import { baseAddress } from "../backend/transport/address.js";
-import { type CallOptions, Connection } from "../backend/transport/connection.js";
+import { type UnaryOptions, Connection } from "../backend/transport/connection.js";
 import type { Credential } from "../backend/transport/credential.js";
 import type { HttpOptions } from "../backend/transport/http_options.js";
 import { ConfigurationService, RegistryService } from "../backend/transport/protobuf.js";
@@ -101,7 +101,7 @@ export async function chooseStore(
 }
 
 /** Like {@link identify}, without the fallback. */
-export async function fetchIdentifier(connection: Connection, options: CallOptions = {}): Promise<string> {
+export async function fetchIdentifier(connection: Connection, options: UnaryOptions = {}): Promise<string> {
   try {
     const identifier = await askForIdentifier(connection, options);
     if (!IDENTIFIER.test(identifier)) throw new TypeError("the answer has no valid identifier");
@@ -131,7 +131,7 @@ export async function askForRegistryKey(connection: Connection): Promise<string 
 }
 
 /** Returns the identifier that the deployment publishes. Throws a {@link CallFailure}. */
-export function askForIdentifier(connection: Connection, options: CallOptions = {}): Promise<string> {
+export function askForIdentifier(connection: Connection, options: UnaryOptions = {}): Promise<string> {
   return callOnce(connection, GET_IDENTIFIER, {}, { isPublic: true, ...options });
 }
 

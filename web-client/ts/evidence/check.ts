@@ -2,12 +2,12 @@
  * A person who gets an export cannot judge it from its signatures. This file checks an exported history, and explains the result to people.
  * The commands and the page at `/verify/` share these words. A program that only needs the facts uses `verify`.
  */
-import { checkOptions, type CheckOptions, type Report, verdictOf } from "./report.js";
+import { checkReportOptions, type CheckOptions, type Report, verdictOf } from "./report.js";
 import { ConclaveError } from "../rules/errors.js";
 import { matchFiles } from "./files.js";
 import { fingerprintOf, keyInFile, parseExpectedKey } from "../rules/evidence/fingerprint.js";
 import { restore } from "./restore.js";
-import { explain, explainMissingKey, explainProblem } from "./wording.js";
+import { explainExport, explainMissingKey, explainProblem } from "./wording.js";
 import { verify } from "./verify.js";
 
 /** The exit status of a command for each verdict. */
@@ -32,7 +32,7 @@ export const EXIT_BY_VERDICT: Readonly<Record<Report["verdict"], number>> = {
  * @throws {@link ConclaveError} if `key` is malformed, and the errors of `verify`. An invalid file does not throw.
  */
 export async function checkExport(file: Blob, options: CheckOptions = {}): Promise<Report> {
-  checkOptions(options);
+  checkReportOptions(options);
   const { key: _, files = [], ...verifying } = options;
   const expected = options.key === undefined ? undefined : await parseExpectedKey(options.key);
   const { start, read, repairs } = await restore(file);
@@ -47,7 +47,7 @@ export async function checkExport(file: Blob, options: CheckOptions = {}): Promi
   try {
     const result = await verify(read(), key, { ...verifying, excerpt: true });
     const matching = result.verified ? await matchFiles(result.posts, files, options.signal) : undefined;
-    const explanation = explain(result, expected !== undefined, repairs, matching);
+    const explanation = explainExport(result, expected !== undefined, repairs, matching);
     const verdict =
       matching === undefined ? "failed" : verdictOf(explanation.findings, matching, expected !== undefined);
     return { verdict, needsKey: false, fingerprint, result, ...explanation };

@@ -31,7 +31,7 @@ const checkNames = /* @__PURE__ */ optionCheck<CheckOptions>({
 });
 
 /** @throws {@link client!ConclaveError ConclaveError} `invalid-options` for an unknown option, or for `files` that are no blobs. */
-export function checkOptions(options: CheckOptions): void {
+export function checkReportOptions(options: CheckOptions): void {
   checkNames(options);
   const { files = [] } = options;
   if (!Array.isArray(files) || !files.every(isBlob)) throw invalidOptions("`files` is not an array of blobs");

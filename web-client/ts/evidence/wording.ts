@@ -1,6 +1,6 @@
 /**
  * The reader of a report knows nothing of Conclave. So this file puts the result of an export's verification into everyday English, in
- * which the Registry is "the server" and a post is a "message". Start at `explain`.
+ * which the Registry is "the server" and a post is a "message". Start at `explainExport`.
  */
 import type { ExportProblem, ExportVerification, VerifiedExport } from "./verify.js";
 import { scopeText } from "./devices.js";
@@ -142,7 +142,7 @@ export function explainMissingKey(): Explanation {
   };
 }
 
-export function explain(
+export function explainExport(
   result: ExportVerification,
   isKeyTrusted: boolean,
   repairs: Iterable<Repair> = [],

@@ -9,7 +9,7 @@ import type { StorageUseEvent } from "../rules/events.js";
 /** A row's key. Numbers sort before strings, and a prefix before a longer key. */
 export type Key = readonly (string | number)[];
 
-export type Row = readonly [key: Key, value: unknown];
+export type TableRow = readonly [key: Key, value: unknown];
 
 /**
  * A read of at most `limit` rows, in key order: the one `at` a key, those `below` a prefix, or those `after` a key. The last kind
@@ -27,7 +27,7 @@ export type Lookup = readonly [
 export type Change = readonly [table: string, key?: Key, value?: unknown];
 
 /** Gets the rows of each lookup and returns what to write. `undefined` cancels the transaction. */
-export type Decide = (answers: readonly (readonly Row[])[]) => readonly Change[] | undefined;
+export type Decide = (answers: readonly (readonly TableRow[])[]) => readonly Change[] | undefined;
 
 /** An open database of ordered tables. `src/store/connection.rs` is its user. Every failure is a `ConclaveError`. */
 export interface Database {
@@ -39,7 +39,7 @@ export interface Database {
   /** Reads, decides and writes in one transaction. The changes are on disk when it resolves. */
   transact(isWrite: boolean, tables: readonly string[], lookups: readonly Lookup[], decide: Decide): Promise<void>;
   /** Reads without waiting. An endpoint on a database that can do so loads its conversations on demand. */
-  readNow?(lookups: readonly Lookup[]): readonly (readonly Row[])[];
+  readNow?(lookups: readonly Lookup[]): readonly (readonly TableRow[])[];
   /** A running transaction finishes. One that still waits for its turn fails with `closed`. */
   close(): void;
 }

@@ -2,7 +2,7 @@
  * An endpoint that is open for reading only must not change its store, but its engine still writes. So it runs on a copy in this
  * database, which keeps sorted arrays in memory.
  */
-import type { Change, Database, Decide, Key, Lookup, Row } from "./host.js";
+import type { Change, Database, Decide, Key, Lookup, TableRow } from "./host.js";
 import { rowsWithPrefix } from "./lookups.js";
 
 /** The highest limit that IndexedDB takes. */
@@ -20,12 +20,12 @@ function compareKeys(one: Key, other: Key): number {
 }
 
 /** A binary search for the first row whose key is not below `key`, and whether that row has the key. */
-function search(rows: readonly Row[], key: Key): [index: number, isFound: boolean] {
+function search(rows: readonly TableRow[], key: Key): [index: number, isFound: boolean] {
   let low = 0;
   let high = rows.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    const order = compareKeys((rows[middle] as Row)[0], key);
+    const order = compareKeys((rows[middle] as TableRow)[0], key);
     if (order === 0) return [middle, true];
     if (order < 0) low = middle + 1;
     else high = middle;
@@ -35,7 +35,7 @@ function search(rows: readonly Row[], key: Key): [index: number, isFound: boolea
 
 export class MemoryDatabase implements Database {
   #version = 0;
-  readonly #tables = new Map<string, Row[]>();
+  readonly #tables = new Map<string, TableRow[]>();
 
   /** Copies every row in one transaction. So the copy is consistent, even while an endpoint writes to the original. */
   static async copyOf(original: Database): Promise<MemoryDatabase> {
@@ -74,19 +74,19 @@ export class MemoryDatabase implements Database {
 
   close(): void {}
 
-  #rowsOf(table: string): Row[] {
+  #rowsOf(table: string): TableRow[] {
     return this.#tables.get(table) ?? [];
   }
 
-  #read([table, kind, key, limit, end]: Lookup): Row[] {
+  #read([table, kind, key, limit, end]: Lookup): TableRow[] {
     const rows = this.#rowsOf(table);
     const [index, isFound] = search(rows, key);
     if (kind === "at") return rows.slice(index, isFound ? index + 1 : index);
-    const isInRange = ([other]: Row): boolean =>
+    const isInRange = ([other]: TableRow): boolean =>
       kind === "below" ? key.every((part, at) => part === other[at]) : !end || compareKeys(other, end) < 0;
     const start = kind === "after" && isFound ? index + 1 : index;
     let stop = start;
-    while (stop < Math.min(rows.length, start + limit) && isInRange(rows[stop] as Row)) stop += 1;
+    while (stop < Math.min(rows.length, start + limit) && isInRange(rows[stop] as TableRow)) stop += 1;
     return rows.slice(start, stop);
   }
 
@@ -95,7 +95,7 @@ export class MemoryDatabase implements Database {
     if (key === undefined) return void rows.splice(0);
     const [index, isFound] = search(rows, key);
     // The bytes may be in the wasm module's memory, which it reuses.
-    const added: Row[] = value === undefined ? [] : [[key, (value as Uint8Array).slice()]];
+    const added: TableRow[] = value === undefined ? [] : [[key, (value as Uint8Array).slice()]];
     rows.splice(index, isFound ? 1 : 0, ...added);
   }
 }

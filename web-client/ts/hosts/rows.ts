@@ -1,9 +1,9 @@
 /** Some rows are needed before the wasm module is loaded, or only by TypeScript. These functions read and write them directly. */
-import type { Database, Databases, Decide, Key, Lookup, Row } from "./host.js";
+import type { Database, Databases, Decide, Key, Lookup, TableRow } from "./host.js";
 import { rowAt } from "./lookups.js";
 
-export async function readRows(database: Database, lookup: Lookup): Promise<readonly Row[]> {
-  let rows: readonly Row[] = [];
+export async function readRows(database: Database, lookup: Lookup): Promise<readonly TableRow[]> {
+  let rows: readonly TableRow[] = [];
   await database.transact(false, [lookup[0]], [lookup], ([found = []]) => void (rows = found));
   return rows;
 }

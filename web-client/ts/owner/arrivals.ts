@@ -4,7 +4,7 @@
  */
 import type { Database } from "../hosts/host.js";
 import { rowAt, rowsWithPrefix } from "../hosts/lookups.js";
-import { TABLE, textOf } from "./value_rows.js";
+import { TABLE, rowText } from "./value_rows.js";
 
 const DELETED_AT_ONCE = 512;
 
@@ -15,7 +15,12 @@ const prefixOf = (address: string): string[] => ["arrival", ...address.split(","
 export async function readArrivals(database: Database, address: string, hashes: readonly string[]): Promise<number[]> {
   const lookups = hashes.map((hash) => rowAt(TABLE, [...prefixOf(address), hash]));
   let times: number[] = [];
-  await database.transact(false, [TABLE], lookups, (found) => void (times = found.map(([row]) => Number(textOf(row)))));
+  await database.transact(
+    false,
+    [TABLE],
+    lookups,
+    (found) => void (times = found.map(([row]) => Number(rowText(row)))),
+  );
   return times;
 }
 

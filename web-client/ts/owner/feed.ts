@@ -13,7 +13,7 @@ import { Interest } from "../backend/interest.js";
 import { GET_CONFIGURATION, QUERY } from "../backend/rpcs.js";
 import { type Consumer, type Received, TopicReader } from "../backend/topic_reader.js";
 import type { Limits, StoredEnvelope, Topic } from "../backend/types.js";
-import type { CallOptions, Connection } from "../backend/transport/connection.js";
+import type { UnaryOptions, Connection } from "../backend/transport/connection.js";
 import { RouterService } from "../backend/transport/protobuf.js";
 import { isCredentialRefused, isRetryable } from "../backend/transport/retry.js";
 import { CallFailure, explain } from "../backend/transport/status.js";
@@ -198,7 +198,7 @@ export class Feed {
     return true;
   }
 
-  async #ask<Response>(rpc: Rpc<object, Response>, options: CallOptions): Promise<Response> {
+  async #ask<Response>(rpc: Rpc<object, Response>, options: UnaryOptions): Promise<Response> {
     const early = this.#early.get(rpc) as Promise<Response | undefined> | undefined;
     this.#early.delete(rpc);
     return (early && (await abortable(early, options.signal))) ?? callOnce(this.#connection, rpc, {}, options);

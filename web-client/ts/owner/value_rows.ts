@@ -3,7 +3,7 @@
  * rows, with compare-and-swap and a quota. The rows are in the agent's store, so they move and are deleted with it.
  */
 import { ConclaveError } from "../rules/errors.js";
-import type { Change, Database, Key, Lookup, Row } from "../hosts/host.js";
+import type { Change, Database, Key, Lookup, TableRow } from "../hosts/host.js";
 import { rowAt, rowsAfter } from "../hosts/lookups.js";
 
 /** The bytes of all values' keys and values, unless the host has a quota of its own. */
@@ -27,7 +27,8 @@ export type RawValue = readonly [key: string, json: string];
 
 const at = (key: string): Lookup => rowAt(TABLE, [SCOPE, key]);
 const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
-export const textOf = (row: Row | undefined): string => new TextDecoder().decode(row?.[1] as Uint8Array | undefined);
+export const rowText = (row: TableRow | undefined): string =>
+  new TextDecoder().decode(row?.[1] as Uint8Array | undefined);
 const sizeOf = (key: string, json: string): number => (json ? bytesOf(key + json).length : 0);
 const changeOf = ([key, json]: RawValue): Change => [TABLE, [SCOPE, key], json ? bytesOf(json) : undefined];
 
@@ -38,12 +39,12 @@ const lookupsFor = (writes: readonly RawValue[]): Lookup[] => [
 ];
 
 /** `found` has the row that each write replaces. */
-const growthOf = (writes: readonly RawValue[], found: readonly (readonly Row[])[]): number =>
-  writes.reduce((sum, [key, json], at) => sum + sizeOf(key, json) - sizeOf(key, textOf(found[at]?.[0])), 0);
+const growthOf = (writes: readonly RawValue[], found: readonly (readonly TableRow[])[]): number =>
+  writes.reduce((sum, [key, json], at) => sum + sizeOf(key, json) - sizeOf(key, rowText(found[at]?.[0])), 0);
 
 export async function readValue(database: Database, key: string): Promise<string> {
   let json = "";
-  await database.transact(false, [TABLE], [at(key)], ([rows]) => void (json = textOf(rows?.[0])));
+  await database.transact(false, [TABLE], [at(key)], ([rows]) => void (json = rowText(rows?.[0])));
   return json;
 }
 
@@ -59,12 +60,12 @@ function endOf(prefix: string): Key | undefined {
 /** Reads a page of the values with a prefix. `after` is the last key of the previous page, or empty. A short page is the last. */
 export async function listValues(database: Database, prefix: string, after: string): Promise<RawValue[]> {
   const following = rowsAfter(TABLE, [SCOPE, after || prefix], PAGE_ROWS_MAX, endOf(prefix));
-  let rows: Row[] = [];
+  let rows: TableRow[] = [];
   await database.transact(false, [TABLE], after ? [following] : [at(prefix), following], (found) => {
     rows = found.flat().filter(([[scope, key]]) => scope === SCOPE && String(key).startsWith(prefix));
     return [];
   });
-  return rows.map((row) => [String(row[0][1]), textOf(row)]);
+  return rows.map((row) => [String(row[0][1]), rowText(row)]);
 }
 
 /**
@@ -85,10 +86,10 @@ export async function writeValue(
   let before = "";
   let after = "";
   await database.transact(true, [TABLE], lookupsFor(writes), ([used, ...found]): Change[] => {
-    before = after = textOf(found[0]?.[0]);
+    before = after = rowText(found[0]?.[0]);
     if (before === json || (expected !== ANY && expected !== before)) return [];
     const growth = growthOf(writes, found);
-    const total = (storeBytes?.() ?? Number(textOf(used?.[0]))) + growth;
+    const total = (storeBytes?.() ?? Number(rowText(used?.[0]))) + growth;
     if (growth > 0 && total > bytesMax) {
       const limited = storeBytes ? "the store" : "the values";
       throw new ConclaveError("quota-exceeded", `${limited} may have ${bytesMax} bytes in all: delete some values`);
@@ -114,7 +115,7 @@ export function writeValues(
   const writes = [...new Map(given)];
   return database.transact(true, [TABLE], lookupsFor(writes), ([used, ...found]): Change[] => {
     const growth = isCounted ? growthOf(writes, found) : 0;
-    const counter: Change = [TABLE, USED_KEY, bytesOf(String(Number(textOf(used?.[0])) + growth))];
+    const counter: Change = [TABLE, USED_KEY, bytesOf(String(Number(rowText(used?.[0])) + growth))];
     return [...writes.map(changeOf), [TABLE, key, bytesOf(text)], ...(growth === 0 ? [] : [counter])];
   });
 }

@@ -4,11 +4,11 @@
  */
 
 /** The limits of one endpoint's views. */
-export interface Limits {
+export interface ViewLimits {
   /** The posts that a view loads at first, and at each `loadOlder`. */
   readonly rowsPerPage: number;
 }
 
-export const LIMITS: Limits = {
+export const LIMITS: ViewLimits = {
   rowsPerPage: 50,
 };

@@ -25,13 +25,13 @@ export interface EndpointClient {
    *
    * @throws {@link ConclaveError} `already-listening`
    */
-  subscribe(takesOver: boolean): Subscription;
+  subscribe(takesOver: boolean): DeliverySubscription;
   /** Resolves when this tab has released the store. */
   close(): Promise<void>;
 }
 
 /** The subscription to *deliveries*: received messages, which come again until the app acknowledges them. */
-export interface Subscription {
+export interface DeliverySubscription {
   /** The next delivery; `undefined` after `cancel` or when the endpoint was closed. */
   next(): Promise<RawDelivery | undefined>;
   /** Frees the subscription for the next caller. */

@@ -2,18 +2,18 @@
  * One commit of the engine causes several events, and each message between tabs passes through the browser's main process. So this joins
  * the events of one step into one message. The tab then also reads its views once for all of them.
  */
-import type { Post, TabMessage } from "./protocol.js";
+import type { SendMessage, TabMessage } from "./protocol.js";
 
 /** A message that has this many events takes no further ones. */
 const EVENTS_MAX = 64;
 
 /** Sends the owner's messages to one tab. */
 export class EventBatcher {
-  readonly #post: Post;
+  readonly #post: SendMessage;
   /** By the number of their watch. */
   readonly #waiting = new Map<number, TabMessage & { kind: "events" }>();
 
-  constructor(post: Post) {
+  constructor(post: SendMessage) {
     this.#post = post;
   }
 

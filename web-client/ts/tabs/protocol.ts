@@ -49,7 +49,7 @@ export type TabMessage = {
 }[keyof Fields];
 
 /** Sends a message to the other end. */
-export type Post = (message: TabMessage) => void;
+export type SendMessage = (message: TabMessage) => void;
 
 /** The state that an owner announces for its epoch. */
 export type OwnerState = "opening" | "open" | "leaving";

@@ -7,7 +7,7 @@ import type { Level } from "../rules/log/logger.js";
 import { fromCore } from "../wasm/core_errors.js";
 import { Deferred } from "../rules/util/deferred.js";
 import type { Watcher } from "../owner/messages.js";
-import { IN_FLIGHT_MAX, type Post, type TabMessage } from "./protocol.js";
+import { IN_FLIGHT_MAX, type SendMessage, type TabMessage } from "./protocol.js";
 import { tooManyCalls } from "./call_errors.js";
 
 /** The rejection of a call whose owner went away. The call should be sent to the next owner. */
@@ -21,11 +21,11 @@ export class RpcClient {
   readonly epoch: string;
   readonly disconnected = new Deferred();
   /** `undefined` after `disconnect`. */
-  #post: Post | undefined;
+  #post: SendMessage | undefined;
   readonly #pending = new Map<number, Deferred<unknown>>();
   readonly #watchers = new Map<number, Watcher>();
 
-  constructor(epoch: string, post: Post) {
+  constructor(epoch: string, post: SendMessage) {
     this.epoch = epoch;
     this.#post = post;
   }

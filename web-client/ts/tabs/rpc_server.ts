@@ -6,7 +6,7 @@ import { toCore } from "../wasm/core_errors.js";
 import type { LocalEndpoint } from "../owner/local_endpoint.js";
 import { OWNER_ENDED } from "../owner/messages.js";
 import { whenAborted } from "../rules/util/abort.js";
-import { IN_FLIGHT_MAX, type Post, type TabMessage } from "./protocol.js";
+import { IN_FLIGHT_MAX, type SendMessage, type TabMessage } from "./protocol.js";
 import { type Reader, Readers } from "./readers.js";
 import { alreadyListening, tooManyCalls } from "./call_errors.js";
 
@@ -33,7 +33,7 @@ export class RpcServer {
   }
 
   /** Starts a session with a tab. `post` sends to that tab. */
-  accept(post: Post): RpcSession {
+  accept(post: SendMessage): RpcSession {
     const open = new Map<number, AbortController>();
     let isClosed = false;
     const epoch = this.#epoch;
@@ -61,7 +61,7 @@ export class RpcServer {
       if (operation === "unsubscribe") return named && unsubscribe();
       return this.#endpoint.call(operation, args, signal);
     };
-    const reply: Post = (message) => {
+    const reply: SendMessage = (message) => {
       if (!isClosed) post(message);
     };
     const run = async ({ number, operation, args }: TabMessage & { kind: "call" }): Promise<void> => {

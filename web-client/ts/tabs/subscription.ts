@@ -4,11 +4,11 @@
  */
 import { abortable } from "../rules/util/abort.js";
 import type { RawDelivery } from "../owner/messages.js";
-import type { Subscription } from "./endpoint_client.js";
+import type { DeliverySubscription } from "./endpoint_client.js";
 import { Ended } from "./call_errors.js";
 import { DISCONNECTED, type RpcClient } from "./rpc_client.js";
 
-export class TabSubscription implements Subscription {
+export class TabSubscription implements DeliverySubscription {
   readonly #connected: () => Promise<RpcClient>;
   readonly #free: () => void;
   /** The priority among the readers of all tabs; see `readers.ts`. Without one, another reader is an error. */

@@ -22,7 +22,7 @@ import type { Watcher } from "../owner/messages.js";
 import { Ended, storeDeleted } from "./call_errors.js";
 import { isCopiedTo, type PageEnd } from "./direct_port.js";
 import { Election, type Step } from "./election.js";
-import type { EndpointClient, Subscription } from "./endpoint_client.js";
+import type { EndpointClient, DeliverySubscription } from "./endpoint_client.js";
 import { OwnerLink } from "./owner_link.js";
 import { OwnerSearch } from "./owner_search.js";
 import { Ownership } from "./ownership.js";
@@ -118,7 +118,7 @@ export class TabClient implements EndpointClient {
     return result as ResultOf<O>;
   }
 
-  subscribe(takesOver: boolean): Subscription {
+  subscribe(takesOver: boolean): DeliverySubscription {
     return this.#subscription.subscribe(takesOver, () => this.#link.connected);
   }
 

@@ -12,7 +12,7 @@ import { backoffMs, DAY_MS } from "../../rules/util/time.js";
 import { SortedSet } from "./sorted_set.js";
 
 /** A message is checked, then handled, and then finished: its reply is stored, and it is acknowledged. */
-export type Step = "check" | "handle" | "finish";
+export type MessageStep = "check" | "handle" | "finish";
 
 /** A sender's class: named in the option `preferred`, another contact, or neither. They get their first turn in this order. */
 export type Rank = "preferred" | "known" | "stranger";
@@ -34,7 +34,7 @@ export interface Job {
 type Phase = { readonly kind: "waiting" | "failed" | "held" } | { readonly kind: "running"; readonly slot: string };
 
 /** A run queue for each step. The lowest ticket goes first. */
-type RunQueues<T> = Readonly<Record<Step, SortedSet<T>>>;
+type RunQueues<T> = Readonly<Record<MessageStep, SortedSet<T>>>;
 
 interface Party<T> {
   readonly name: string;
@@ -53,7 +53,7 @@ interface Flow<T> {
   party: Party<T>;
   first: T;
   readonly later: T[];
-  step: Step;
+  step: MessageStep;
   phase: Phase;
   failures: number;
 }
@@ -66,7 +66,7 @@ const newRunQueues = <T>(): RunQueues<T> => ({
   handle: new SortedSet(),
   finish: new SortedSet(),
 });
-const slotOf = (step: Step, rank: Rank): string => (step === "handle" ? step : `${step} ${rank}`);
+const slotOf = (step: MessageStep, rank: Rank): string => (step === "handle" ? step : `${step} ${rank}`);
 
 /** Returns the item with the lowest key. Keys are compared number by number. */
 function lowest<T>(items: readonly T[], keyOf: (item: T) => readonly number[]): T | undefined {
@@ -129,7 +129,7 @@ export class FairScheduler<T extends Job> {
   }
 
   /** Returns a step to start now. Call it again until it returns `undefined`. */
-  start(now: number): { readonly job: T; readonly step: Step } | undefined {
+  start(now: number): { readonly job: T; readonly step: MessageStep } | undefined {
     while (this.#delayed.size > 0 && this.dueAt <= now) this.#resume(this.#delayed.first as Flow<T>);
     const heads = RANKS.flatMap((rank) =>
       STEPS.flatMap(
@@ -148,7 +148,7 @@ export class FairScheduler<T extends Job> {
   }
 
   /** The step has succeeded, and `next` follows it. A sender is its own party until its `user` is known. */
-  advance(job: T, next: Step, user?: string): void {
+  advance(job: T, next: MessageStep, user?: string): void {
     const flow = this.#stop(job);
     const before = flow.party;
     if (user !== undefined && user !== before.name) {
@@ -236,7 +236,7 @@ export class FairScheduler<T extends Job> {
     }
   }
 
-  #hasSlot(step: Step, rank: Rank): boolean {
+  #hasSlot(step: MessageStep, rank: Rank): boolean {
     return (this.#usedSlots.get(slotOf(step, rank)) ?? 0) < (step === "handle" ? this.#concurrency : NETWORK_SLOTS);
   }
 

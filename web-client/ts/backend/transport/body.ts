@@ -1,7 +1,7 @@
 /** Where WebSockets do not get through, this runs a stream over the body of an HTTP response. Its request is one message. */
 import type { Bytes } from "../../rules/util/bytes.js";
 import { settlementOf } from "../../rules/util/settlement.js";
-import type { Arrival } from "./frames.js";
+import type { ResponseItem } from "./frames.js";
 import { request, type RequestOptions } from "./response.js";
 import { localEnd, unexpectedEnd } from "./status.js";
 import type { Carrier } from "./stream.js";
@@ -11,7 +11,7 @@ export function carryByBody(
   path: string,
   body: Bytes,
   options: Omit<RequestOptions, "signal">,
-  sink: (arrival: Arrival) => void,
+  sink: (arrival: ResponseItem) => void,
 ): Carrier {
   const abort = new AbortController();
   const response = request(path, body, { ...options, signal: abort.signal });

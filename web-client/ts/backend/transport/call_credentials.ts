@@ -3,7 +3,7 @@
  * unary call, and decides whether new ones are worth another attempt. It allows three attempts at most.
  */
 import type { ProofSource } from "./agent_proof.js";
-import type { Caller, CredentialSource } from "./credential.js";
+import type { CallerIdentity, CredentialSource } from "./credential.js";
 import { isDeviceRetired, isProofRefused } from "./details.js";
 import { CallFailure } from "./status.js";
 
@@ -19,13 +19,13 @@ export class CallCredentials {
   }
 
   /** The token and the proof for the next attempt. */
-  async next(): Promise<Caller> {
+  async next(): Promise<CallerIdentity> {
     const [token, proof] = await Promise.all([this.#credential.token(this.#refusedToken), this.#proofs?.proof()]);
     return { token, proof };
   }
 
   /** Takes the failure of an attempt, and what that attempt sent. Returns `retry`, or the failure that ends the call. */
-  failed(failure: CallFailure, { token, proof }: Caller): CallFailure | "retry" {
+  failed(failure: CallFailure, { token, proof }: CallerIdentity): CallFailure | "retry" {
     const { end } = failure;
     const proofs = this.#proofs;
     this.#failures += 1;

@@ -12,7 +12,7 @@ import { sleep } from "../../time/timer.js";
 import type { ProofSource } from "./agent_proof.js";
 import { CallCredentials } from "./call_credentials.js";
 import { cleartextProblem } from "./cleartext.js";
-import { type Caller, type Credential, CredentialSource } from "./credential.js";
+import { type CallerIdentity, type Credential, CredentialSource } from "./credential.js";
 import { limitCategoryOf, limitDelayOf } from "./details.js";
 import { frame } from "./frames.js";
 import { type HttpOptions, type HttpSettings, parseHttpOptions } from "./http_options.js";
@@ -35,7 +35,7 @@ const UNARY_TIMEOUT_MS = 15_000;
 export const CONNECTION: unique symbol = Symbol("connection");
 
 /** How to make a unary call. */
-export interface CallOptions {
+export interface UnaryOptions {
   readonly timeoutMs?: number;
   /** The call may run only in this *Router instance*: the id of the backend's order of messages, which a restore changes. */
   readonly expectedRouterInstance?: string | undefined;
@@ -125,7 +125,7 @@ export class Connection {
    *
    * @throws {@link CallFailure}, or the signal's reason.
    */
-  async unary(path: string, message: Uint8Array, options: CallOptions = {}): Promise<Answer> {
+  async unary(path: string, message: Uint8Array, options: UnaryOptions = {}): Promise<Answer> {
     // Copy into a frame before any `await`: the bytes may be in wasm memory, which can move.
     const body = frame(message);
     const backoff = new LimitBackoff();
@@ -203,7 +203,7 @@ export class Connection {
     return this.#proofs.sign === undefined ? "joining" : "running";
   }
 
-  async #attemptAsCaller(path: string, body: Bytes, options: CallOptions): Promise<Answer> {
+  async #attemptAsCaller(path: string, body: Bytes, options: UnaryOptions): Promise<Answer> {
     const credentials = new CallCredentials(this.#shared.credential, this.#proofs);
     for (;;) {
       const caller = await abortable(credentials.next(), options.signal);
@@ -222,8 +222,8 @@ export class Connection {
   #attempt(
     path: string,
     body: Bytes,
-    caller: Caller,
-    { timeoutMs = UNARY_TIMEOUT_MS, expectedRouterInstance, signal }: CallOptions,
+    caller: CallerIdentity,
+    { timeoutMs = UNARY_TIMEOUT_MS, expectedRouterInstance, signal }: UnaryOptions,
   ): Promise<Answer> {
     this.counters.count(path);
     const options = {

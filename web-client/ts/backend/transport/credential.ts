@@ -14,14 +14,14 @@ import { CallFailure, type End, localEnd } from "./status.js";
 export type Credential = string | (() => string | Promise<string>);
 
 /** What a request shows to say who sends it. */
-export interface Caller {
+export interface CallerIdentity {
   readonly token?: string | undefined;
   /** The proof of an endpoint's agent. */
   readonly proof?: string | undefined;
 }
 
 /** The headers that name a caller. */
-export function fieldsOf({ token, proof }: Caller): Record<string, string> {
+export function identityHeaders({ token, proof }: CallerIdentity): Record<string, string> {
   return {
     ...(token !== undefined && { authorization: `Bearer ${token}` }),
     ...(proof !== undefined && { "conclave-agent": proof }),
@@ -32,7 +32,7 @@ export function fieldsOf({ token, proof }: Caller): Record<string, string> {
 export function checkToken(token: unknown): string {
   if (typeof token !== "string") throw new TypeError(`it is ${token === null ? null : typeof token}, not a string`);
   try {
-    new Headers(fieldsOf({ token }));
+    new Headers(identityHeaders({ token }));
     return token;
   } catch {
     // Expected: the TypeError of `Headers`.

@@ -29,7 +29,7 @@ export const ROUTER_INSTANCE = "conclave-router-instance";
 export type Fields = Readonly<Record<string, string>>;
 
 /** The next item of a response: a message or the final status. */
-export type Arrival = { readonly message: Uint8Array } | { readonly end: End };
+export type ResponseItem = { readonly message: Uint8Array } | { readonly end: End };
 
 /** Builds a frame, copying the payload. */
 export function frame(payload: Uint8Array, flag = MESSAGE): Bytes {
@@ -76,13 +76,13 @@ export class FrameReader {
   }
 
   /** Adds a piece and returns the frames that it completes. Ignores all input after the final status. */
-  push(piece: Uint8Array): Arrival[] {
+  push(piece: Uint8Array): ResponseItem[] {
     if (this.#end !== undefined) return [];
     if (piece.length > 0) {
       this.#pieces.push(piece);
       this.#bytes += piece.length;
     }
-    const arrived: Arrival[] = [];
+    const arrived: ResponseItem[] = [];
     while (this.#bytes >= HEADER_BYTES) {
       const header = this.#peek();
       const length = new DataView(header.buffer, header.byteOffset).getUint32(1);

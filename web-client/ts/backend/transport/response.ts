@@ -4,8 +4,8 @@
  */
 import { abortable } from "../../rules/util/abort.js";
 import { describeError } from "../../rules/util/foreign_error.js";
-import { type Caller, fieldsOf } from "./credential.js";
-import { type Arrival, FrameReader, ROUTER_INSTANCE } from "./frames.js";
+import { type CallerIdentity, identityHeaders } from "./credential.js";
+import { type ResponseItem, FrameReader, ROUTER_INSTANCE } from "./frames.js";
 import type { HttpSender } from "./http_sender.js";
 import type { SocketCalls } from "./socket_calls.js";
 import { CallFailure, type End, endOfHead, localEnd } from "./status.js";
@@ -13,7 +13,7 @@ import { CallFailure, type End, endOfHead, localEnd } from "./status.js";
 /** The header that restricts a publish to one *Router instance*: the id of the backend's order of messages, which a restore changes. */
 const EXPECTED_ROUTER_INSTANCE = "conclave-expected-router-instance";
 
-export interface RequestOptions extends Caller {
+export interface RequestOptions extends CallerIdentity {
   readonly http: HttpSender;
   /** Carries the call if it can. */
   readonly socket?: SocketCalls | undefined;
@@ -29,7 +29,7 @@ export interface RequestOptions extends Caller {
 export interface ResponseStream {
   readonly routerInstance: string | undefined;
   /** The messages, then the end. The body is read to its end, so that its connection is used again. */
-  readonly arrivals: AsyncGenerator<Arrival, undefined>;
+  readonly arrivals: AsyncGenerator<ResponseItem, undefined>;
 }
 
 /**
@@ -43,7 +43,7 @@ export async function request(
   options: RequestOptions,
 ): Promise<ResponseStream> {
   const { http, socket, onTime, timeoutMs, expectedRouterInstance, signal } = options;
-  const fields = fieldsOf(options);
+  const fields = identityHeaders(options);
   if (timeoutMs !== undefined) fields["grpc-timeout"] = `${Math.ceil(timeoutMs)}m`;
   if (expectedRouterInstance !== undefined) fields[EXPECTED_ROUTER_INSTANCE] = expectedRouterInstance;
   const lost = (cause: unknown): End => {
@@ -74,7 +74,7 @@ async function* read(
   end: End | undefined,
   pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   lost: (cause: unknown) => End,
-): AsyncGenerator<Arrival, undefined> {
+): AsyncGenerator<ResponseItem, undefined> {
   const frames = new FrameReader();
   try {
     for await (const piece of pieces) {

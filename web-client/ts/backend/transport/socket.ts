@@ -7,8 +7,8 @@
  */
 import { toBase64url } from "../../rules/util/base64url.js";
 import { isArrayBuffer } from "../../rules/util/kinds.js";
-import { type Caller, fieldsOf } from "./credential.js";
-import { type Arrival, frame, FrameReader, withHead } from "./frames.js";
+import { type CallerIdentity, identityHeaders } from "./credential.js";
+import { type ResponseItem, frame, FrameReader, withHead } from "./frames.js";
 import { SocketCalls } from "./socket_calls.js";
 import { type Code, CODES, describe, type End, localEnd } from "./status.js";
 import { type Carrier, REOPEN } from "./stream.js";
@@ -98,8 +98,8 @@ type Phase =
  */
 export function carryBySocket(
   url: string,
-  { token, proof }: Caller,
-  sink: (arrival: Arrival) => void,
+  { token, proof }: CallerIdentity,
+  sink: (arrival: ResponseItem) => void,
   onVerdict: (gotThrough: boolean) => void,
   early?: WebSocket,
 ): Carrier {
@@ -150,7 +150,7 @@ export function carryBySocket(
   const onOpen = () => {
     if (phase !== "connecting") return;
     phase = "open";
-    if (socket.protocol === CALLS_SUBPROTOCOL) socket.send(withHead(fieldsOf({ token, proof })));
+    if (socket.protocol === CALLS_SUBPROTOCOL) socket.send(withHead(identityHeaders({ token, proof })));
     // This deployment needs the proof in the handshake.
     else if (early !== undefined) return end(REOPEN);
     flush();
@@ -196,7 +196,7 @@ export function carryBySocket(
   };
 }
 
-function singleFrame(bytes: Uint8Array): Arrival {
+function singleFrame(bytes: Uint8Array): ResponseItem {
   const frames = new FrameReader();
   const [arrival, another] = frames.push(bytes);
   const isOne = arrival !== undefined && another === undefined && frames.isAtBoundary;
@@ -204,7 +204,7 @@ function singleFrame(bytes: Uint8Array): Arrival {
 }
 
 /** Judges a socket's first frame, if that is not a greeting. Returns `undefined` if the socket works. */
-function problemAtStart(arrival: Arrival, expectsGreeting: boolean): End | undefined {
+function problemAtStart(arrival: ResponseItem, expectsGreeting: boolean): End | undefined {
   if ("message" in arrival)
     return expectsGreeting ? localEnd("internal", "the server did not choose the WebSocket's subprotocol") : undefined;
   const { end } = arrival;

@@ -4,8 +4,8 @@
  */
 import { startTimer } from "../../time/timer.js";
 import type { ProofSource } from "./agent_proof.js";
-import type { Caller, CredentialSource } from "./credential.js";
-import type { Arrival } from "./frames.js";
+import type { CallerIdentity, CredentialSource } from "./credential.js";
+import type { ResponseItem } from "./frames.js";
 import type { SocketCalls } from "./socket_calls.js";
 import { localEnd, unexpectedEnd } from "./status.js";
 
@@ -32,7 +32,7 @@ export interface Carrier {
 }
 
 /** Starts a transport. It passes each arrival to `sink`, until the stream ends or is closed. */
-export type Carry = (caller: Caller, sink: (arrival: Arrival) => void) => Carrier;
+export type Carry = (caller: CallerIdentity, sink: (arrival: ResponseItem) => void) => Carrier;
 
 type Phase =
   /** No message has arrived yet. A refused token is renewed once, and the `sent` messages are then sent again. */
@@ -48,12 +48,12 @@ export class Stream {
   readonly #proofs: ProofSource | undefined;
   readonly #carry: Carry;
   readonly #onClosed: () => void;
-  readonly #arrived: Arrival[] = [];
+  readonly #arrived: ResponseItem[] = [];
   #waitingBytes = 0;
   /** Resolves the `next` call that is waiting. */
-  #reader: ((arrival: Arrival) => void) | undefined;
+  #reader: ((arrival: ResponseItem) => void) | undefined;
   /** The promise of that call, which concurrent calls share. */
-  #reading: Promise<Arrival> | undefined;
+  #reading: Promise<ResponseItem> | undefined;
   #carrier: Carrier | undefined;
   #phase: Phase = { kind: "starting", sent: [], isRenewed: false };
   #cancelSilenceTimer: (() => void) | undefined;
@@ -75,8 +75,8 @@ export class Stream {
   }
 
   /** Returns the next message; after the end, always the final status. Concurrent calls get the same result. */
-  next(): Promise<Arrival> {
-    this.#reading ??= new Promise<Arrival>((resolve) => {
+  next(): Promise<ResponseItem> {
+    this.#reading ??= new Promise<ResponseItem>((resolve) => {
       const arrival = this.#arrived[0];
       if (arrival === undefined) {
         this.#reader = resolve;
@@ -139,7 +139,7 @@ export class Stream {
   }
 
   async #start(refused?: string): Promise<void> {
-    let caller: Caller;
+    let caller: CallerIdentity;
     try {
       caller = { token: await this.#credential.token(refused), proof: await this.#proofs?.proof() };
     } catch (thrown) {
@@ -155,7 +155,7 @@ export class Stream {
     if (this.#reader !== undefined) carrier.pull();
   }
 
-  #take(arrival: Arrival, token: string | undefined): void {
+  #take(arrival: ResponseItem, token: string | undefined): void {
     if ("end" in arrival) {
       const end = this.#proofs?.review(arrival.end) ?? arrival.end;
       const phase = this.#phase;
@@ -182,7 +182,7 @@ export class Stream {
     this.#end({ end: localEnd("unavailable", message) });
   }
 
-  #end(arrival: Arrival): void {
+  #end(arrival: ResponseItem): void {
     if (this.#phase.kind === "closed") return;
     this.#phase = { kind: "closed" };
     this.#carrier?.close();
@@ -192,7 +192,7 @@ export class Stream {
   }
 
   /** Resolves the pending `next` call, if there is one. */
-  #resolveReader(arrival: Arrival): void {
+  #resolveReader(arrival: ResponseItem): void {
     this.#cancelSilenceTimer?.();
     const reader = this.#reader;
     this.#reader = undefined;

@@ -6,7 +6,7 @@ import type { Log } from "../../rules/log/log.js";
 import type { Bytes } from "../../rules/util/bytes.js";
 import type { ProofSource } from "./agent_proof.js";
 import { carryByBody } from "./body.js";
-import type { Caller, CredentialSource } from "./credential.js";
+import type { CallerIdentity, CredentialSource } from "./credential.js";
 import type { HttpSender } from "./http_sender.js";
 import type { NetworkWatch } from "./network_watch.js";
 import { carryBySocket } from "./socket.js";
@@ -80,7 +80,7 @@ export class StreamOpener {
     return stream;
   }
 
-  #startTrialIfDue(caller: Caller, log: Log): void {
+  #startTrialIfDue(caller: CallerIdentity, log: Log): void {
     const { health, counters } = this.#parts;
     const path = health.bodyWorked();
     if (path === undefined) return;

@@ -2,20 +2,20 @@
 import { ConclaveError } from "../../rules/errors.js";
 
 /** A status, and a body that is sent as JSON. */
-export interface Answer {
+export interface JsonResponse {
   readonly status: number;
   readonly body: object;
 }
 
 /** The answer to a call that has failed. Pass a `status` if the caller is at fault. */
-export function failure({ code, message, retryable: mayPass }: ConclaveError, status?: number): Answer {
+export function failure({ code, message, retryable: mayPass }: ConclaveError, status?: number): JsonResponse {
   // The next call opens the agent again.
   const retryable = mayPass || code === "closed";
   return { status: status ?? (retryable ? 503 : 500), body: { code, message, retryable } };
 }
 
 /** Answers with the result of `work`, or with its `ConclaveError`. Any other error is thrown. */
-export async function answerWith(work: () => Promise<object>): Promise<Answer> {
+export async function answerWith(work: () => Promise<object>): Promise<JsonResponse> {
   try {
     return { status: 200, body: await work() };
   } catch (thrown) {

@@ -6,7 +6,7 @@
  */
 import type { PostEvent } from "../../rules/events.js";
 import type { AgentAddress } from "../../rules/types.js";
-import type { Member } from "./membership.js";
+import type { MemberFacts } from "./membership.js";
 import { wordsOf } from "./rows.js";
 
 /** A member that is online certifies a post within this time. */
@@ -14,7 +14,7 @@ const PATIENCE_MS = 5_000;
 
 export interface WaitFacts {
   readonly own: AgentAddress;
-  readonly members: readonly Member[];
+  readonly members: readonly MemberFacts[];
   /** The uncertified posts, oldest first. */
   readonly pending: readonly PostEvent[];
   /** The members that the engine names in a stall or a recovery. */

@@ -8,7 +8,7 @@ import { agentsIn, isGroup } from "./address.js";
 import type { ConversationMember } from "./types.js";
 
 /** What the stored device lists say about a member. */
-export type Member = Omit<ConversationMember, "isAwaited">;
+export type MemberFacts = Omit<ConversationMember, "isAwaited">;
 
 /** The endpoint that shows the conversation. */
 export interface Viewer {
@@ -16,13 +16,13 @@ export interface Viewer {
   readonly user: UserAddress | undefined;
 }
 
-export const partyOfMember = ({ agent, user }: Member): Party => user ?? agent;
+export const partyOfMember = ({ agent, user }: MemberFacts): Party => user ?? agent;
 
 /** A user with two devices among the members counts once. */
-export const partiesOf = (members: readonly Member[]): Party[] => [...new Set(members.map(partyOfMember))];
+export const partiesOf = (members: readonly MemberFacts[]): Party[] => [...new Set(members.map(partyOfMember))];
 
 /** Whether a member is the viewer, or another device of its user. */
-export const isOwn = ({ agent, user }: Member, viewer: Viewer): boolean =>
+export const isOwn = ({ agent, user }: MemberFacts, viewer: Viewer): boolean =>
   agent === viewer.address || (user !== undefined && user === viewer.user);
 
 /**
@@ -37,7 +37,7 @@ export const omitsDevice = (written: Address, viewer: Viewer): boolean =>
  *
  * @throws {@link ConclaveError} `not-a-member`, or `invalid-address` if all members are the own user's.
  */
-export function checkMembership(written: Address, members: readonly Member[], viewer: Viewer): void {
+export function checkMembership(written: Address, members: readonly MemberFacts[], viewer: Viewer): void {
   const sibling = members.find((member) => member.agent !== viewer.address && isOwn(member, viewer));
   if (sibling === undefined) return;
   if (omitsDevice(written, viewer))
@@ -54,10 +54,10 @@ export const signersNeeded = (members: number, isFirst: boolean): number =>
 const lacksQuorum = (members: number, retired: number, posts: number): boolean =>
   members - retired < signersNeeded(members, posts === 0);
 
-const describe = ({ agent, user }: Member): string => (user === undefined ? agent : `${agent} of ${user}`);
+const describe = ({ agent, user }: MemberFacts): string => (user === undefined ? agent : `${agent} of ${user}`);
 
 /** Returns why this agent will never see another post certified, or `undefined`. `posts` is the number of certified posts. */
-export function endingOf(members: readonly Member[], own: AgentAddress, posts: number): ConclaveError | undefined {
+export function endingOf(members: readonly MemberFacts[], own: AgentAddress, posts: number): ConclaveError | undefined {
   const retired = members.filter(({ device }) => device === "retired");
   if (retired.some(({ agent }) => agent === own))
     return new ConclaveError("device-retired", "this device is retired, and cannot see what the others certify");

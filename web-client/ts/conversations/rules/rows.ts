@@ -9,7 +9,7 @@ import { joinedText, shownParts } from "../../rules/content/text.js";
 import type { EndpointState, PostEvent } from "../../rules/events.js";
 import type { Address, AgentAddress, Content, HistoryEntry, Post } from "../../rules/types.js";
 import type { DeviceCheck } from "../../users/rules/judgement.js";
-import { isOwn, type Member, partyOfMember, type Viewer } from "./membership.js";
+import { isOwn, type MemberFacts, partyOfMember, type Viewer } from "./membership.js";
 import type { Row } from "./types.js";
 
 /** A certified post, or one that is announced or unsent. */
@@ -18,7 +18,7 @@ export type ShownPost = HistoryEntry | PostEvent;
 /** Everything besides the posts that decides their rows. */
 export interface RowFacts {
   readonly viewer: Viewer;
-  readonly members: readonly Member[];
+  readonly members: readonly MemberFacts[];
   /** Why this agent will see no further post certified, if that is so. */
   readonly ending: string | undefined;
   /** The posts whose device is retired, suspended or not accepted. */
@@ -76,7 +76,7 @@ export function inOrder(entries: readonly HistoryEntry[], pending: readonly Post
   return [...entries, ...pending.filter((post) => !certified.has(keyOf(post)))];
 }
 
-function progressOf(post: ShownPost, author: Member, ending: string | undefined) {
+function progressOf(post: ShownPost, author: MemberFacts, ending: string | undefined) {
   const rest = { error: undefined, progress: undefined, entry: undefined };
   if (!("stage" in post)) return { ...rest, status: "certified", entry: post } as const;
   // Only its author can propose a post.

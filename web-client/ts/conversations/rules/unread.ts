@@ -5,7 +5,7 @@
  */
 import type { PostEvent } from "../../rules/events.js";
 import type { AgentAddress } from "../../rules/types.js";
-import { isOwn, type Member, type Viewer } from "./membership.js";
+import { isOwn, type MemberFacts, type Viewer } from "./membership.js";
 import type { Row } from "./types.js";
 
 /** A post that may be unread. */
@@ -25,7 +25,7 @@ export interface ReadMarks<Delivery extends Arrival> {
 /** The posts of a device that waits to be accepted have no row, so nobody can read them. */
 export function readable<Post extends Pick<Arrival, "author">>(
   posts: readonly Post[],
-  members: readonly Member[],
+  members: readonly MemberFacts[],
 ): readonly Post[] {
   const held = members.flatMap(({ agent, device }) => (device === "unaccepted" ? [agent] : []));
   return held.length === 0 ? posts : posts.filter(({ author }) => !held.includes(author));
@@ -35,7 +35,7 @@ export function readable<Post extends Pick<Arrival, "author">>(
 export function unreadOf(
   { deliveries, seen }: ReadMarks<Arrival>,
   pending: readonly PostEvent[],
-  members: readonly Member[],
+  members: readonly MemberFacts[],
   viewer: Viewer,
 ): Set<string> {
   const own = members.flatMap((member) => (isOwn(member, viewer) ? [member.agent] : []));

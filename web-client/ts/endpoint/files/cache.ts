@@ -7,7 +7,7 @@
 import { ConclaveError } from "../../rules/errors.js";
 import { errorFields } from "../../rules/log/line.js";
 import type { Log } from "../../rules/log/log.js";
-import type { Change, Database, Decide, Host, Key, Row } from "../../hosts/host.js";
+import type { Change, Database, Decide, Host, Key, TableRow } from "../../hosts/host.js";
 import { rowAt, rowsWithPrefix } from "../../hosts/lookups.js";
 import type { Bytes } from "../../rules/util/bytes.js";
 import { cacheDatabase } from "../../hosts/store_databases.js";
@@ -35,7 +35,7 @@ type StoredIndex = readonly (readonly [digest: string, bytes: number])[];
 
 const pieceCount = (bytes: number): number => Math.ceil(bytes / PIECE_BYTES);
 
-function readIndex([row]: readonly Row[] = []): CachedFile[] {
+function readIndex([row]: readonly TableRow[] = []): CachedFile[] {
   if (row === undefined) return [];
   const [, json] = row;
   const stored = JSON.parse(new TextDecoder().decode(json as Bytes)) as StoredIndex;

@@ -64,7 +64,7 @@ interface PageHead {
 }
 
 /** The lines of a page: the members, then records and re-anchors. */
-export interface Lines extends PageHead {
+export interface HistoryLines extends PageHead {
   /** The line that names the conversation and its members. */
   readonly descriptor: string;
   readonly items: readonly string[];
@@ -85,7 +85,7 @@ export async function readLines(
   query: PageQuery,
   limit: number,
   signal: AbortSignal | undefined,
-): Promise<Lines> {
+): Promise<HistoryLines> {
   signal?.throwIfAborted();
   const [first = "", descriptor = "", ...items] = (
     await client.call("history", [address, JSON.stringify({ ...query, limit })], signal)
@@ -104,7 +104,7 @@ function within({ end, head }: SnapshotEnd, cursor: Cursor): PageQuery {
  * @throws {@link ConclaveError} `corrupt` if this page is empty: reading would not advance, and missing posts would go
  * unnoticed.
  */
-function nextPageQuery(snapshot: Snapshot, { next, items }: Lines): PageQuery {
+function nextPageQuery(snapshot: Snapshot, { next, items }: HistoryLines): PageQuery {
   if (items.length === 0)
     throw new ConclaveError("corrupt", `the store gives nothing after ${next[0]} of ${snapshot.end[0]} posts`);
   return within(snapshot, next);

@@ -1,7 +1,7 @@
 /** Everything that an app can pass to `Endpoint.open`. JavaScript ignores a misspelt option in silence, so this also checks their names. */
 import type { Logger } from "../../rules/log/logger.js";
 import type { AgentAddress, Invitation, Ed25519Jwk, OpeningProgress, UserAddress } from "../../rules/types.js";
-import { type Names, optionCheck } from "../../rules/util/options.js";
+import { type OptionNames, optionCheck } from "../../rules/util/options.js";
 import type { Backend } from "../../backend/backend.js";
 import type { WasmSource } from "../../wasm/source.js";
 import type { Credential } from "../../backend/transport/credential.js";
@@ -170,7 +170,7 @@ export interface InvitationOptions {
   readonly sleeps?: boolean;
 }
 
-const OPEN: Names<OpeningOptions> = {
+const OPEN: OptionNames<OpeningOptions> = {
   name: true,
   user: true,
   readOnly: true,

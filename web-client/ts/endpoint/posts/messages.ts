@@ -5,7 +5,7 @@
  * It yields *deliveries*: messages that come again until the app acknowledges them.
  */
 import { settlementOf } from "../../rules/util/settlement.js";
-import type { EndpointClient, Subscription } from "../../tabs/endpoint_client.js";
+import type { EndpointClient, DeliverySubscription } from "../../tabs/endpoint_client.js";
 import type { RawDelivery } from "../../owner/messages.js";
 import type { Delivery, Message } from "../../rules/types.js";
 import type { AsyncReader } from "../../rules/util/async_reader.js";
@@ -33,7 +33,7 @@ export interface MessagesOptions {
 export class Messages implements AsyncReader<Delivery> {
   readonly #client: EndpointClient;
   readonly #takesOver: boolean;
-  #subscription: Subscription | undefined;
+  #subscription: DeliverySubscription | undefined;
   #ended = false;
   /** The latest call of `next`, until it settles. */
   #reading: Promise<unknown> | undefined;

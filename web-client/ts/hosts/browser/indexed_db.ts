@@ -13,7 +13,7 @@ import { RestartLimit } from "../../rules/util/restart_limit.js";
 import { Semaphore } from "../../rules/util/semaphore.js";
 import { sleep } from "../../time/timer.js";
 import { denied } from "./environment.js";
-import type { Change, Database, Decide, Key, Lookup, Row } from "../host.js";
+import type { Change, Database, Decide, Key, Lookup, TableRow } from "../host.js";
 
 /** How long an upgrade waits for other pages to close the database. This package closes it immediately. */
 const BLOCKED_WAIT_MS = 5_000;
@@ -243,7 +243,7 @@ function wrap(database: IDBDatabase): Database {
 function read(
   transaction: IDBTransaction,
   [table, kind, key, limit, end]: Lookup,
-): { request: IDBRequest; rows(): Row[] } {
+): { request: IDBRequest; rows(): TableRow[] } {
   const store = transaction.objectStore(table);
   if (kind === "at") {
     const request = store.get(key as IDBValidKey);
@@ -256,7 +256,8 @@ function read(
       : IDBKeyRange.bound(key, end ?? [[]], true, true);
   const values = store.getAll(range, limit);
   const keys = store.getAllKeys(range, limit);
-  const pair = (found: readonly unknown[]): Row[] => keys.result.map((rowKey, index) => [rowKey as Key, found[index]]);
+  const pair = (found: readonly unknown[]): TableRow[] =>
+    keys.result.map((rowKey, index) => [rowKey as Key, found[index]]);
   return { request: keys, rows: () => pair(values.result) };
 }
 

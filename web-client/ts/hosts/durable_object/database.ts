@@ -5,8 +5,8 @@
  * A commit does not wait for the disk. The runtime holds back everything that the object sends until its earlier writes are durable.
  */
 import { ConclaveError } from "../../rules/errors.js";
-import type { Change, Database, Decide, Lookup, Row } from "../host.js";
-import { createTable, quoted, readTable, type RunSql, writeTable } from "../sql_tables.js";
+import type { Change, Database, Decide, Lookup, TableRow } from "../host.js";
+import { createTable, sqlName, readTable, type RunSql, writeTable } from "../sql_tables.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { tagOf } from "../../rules/util/kinds.js";
 import { readPacked, writePacked } from "./packed_table.js";
@@ -86,7 +86,7 @@ export class ObjectDatabase implements Database {
     if (changes.length > 0) this.#commit(changes);
   }
 
-  readNow(lookups: readonly Lookup[]): Row[][] {
+  readNow(lookups: readonly Lookup[]): TableRow[][] {
     if (this.#isClosed) throw new ConclaveError("closed", "the store is closed");
     return typed(() => lookups.map(([table, ...rest]) => readerOf(table)(this.#run, [this.#own(table), ...rest])));
   }
@@ -94,7 +94,7 @@ export class ObjectDatabase implements Database {
   /** Returns whether rows may be left. Dropping a table reads all of it, which can take longer than an object may compute. */
   deleteSomeRows(): boolean {
     return this.tables.some((table) => {
-      const own = quoted(this.#own(table));
+      const own = sqlName(this.#own(table));
       const statement = `DELETE FROM ${own} WHERE key IN (SELECT key FROM ${own} LIMIT ${DELETED_AT_ONCE}) RETURNING 1`;
       return typed(() => this.#run(statement)).length === DELETED_AT_ONCE;
     });
@@ -103,7 +103,7 @@ export class ObjectDatabase implements Database {
   /** Deletes the database. */
   remove(): void {
     this.#commit([], () => {
-      for (const table of this.tables) this.#run(`DROP TABLE ${quoted(this.#own(table))}`);
+      for (const table of this.tables) this.#run(`DROP TABLE ${sqlName(this.#own(table))}`);
       this.#storage.kv.delete(layoutKey(this.#name));
     });
   }

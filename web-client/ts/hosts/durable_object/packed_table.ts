@@ -7,9 +7,9 @@
  * `docs/decisions/0063-an-agent-in-an-object.md`.
  */
 import { isBytes } from "../../rules/util/kinds.js";
-import type { Change, Key, Lookup, Row } from "../host.js";
+import type { Change, Key, Lookup, TableRow } from "../host.js";
 import { beyond, decodeKey, encodeKey } from "../sql_keys.js";
-import { quoted, type RunSql, writeTable } from "../sql_tables.js";
+import { sqlName, type RunSql, writeTable } from "../sql_tables.js";
 
 /** A pack of this size takes no further row. A larger one would waste less, but each write rewrites the whole pack. */
 const FULL_BYTES = 16 * 1024;
@@ -30,7 +30,7 @@ interface Pack {
 }
 
 /** Like `readTable`, for a table of packs. */
-export function readPacked(run: RunSql, [table, kind, key, limit, before]: Lookup): Row[] {
+export function readPacked(run: RunSql, [table, kind, key, limit, before]: Lookup): TableRow[] {
   const start = encodeKey(key);
   const first = findPack(run, table, key);
   if (kind === "at")
@@ -41,7 +41,7 @@ export function readPacked(run: RunSql, [table, kind, key, limit, before]: Looku
     compare(at, end) < 0 && (kind === "below" ? compare(at, start) >= 0 : compare(at, start) > 0);
   const found = first?.rows.filter(isInRange) ?? [];
   // Some runtimes bind an empty blob as NULL.
-  const next = `SELECT key, value FROM ${quoted(table)} WHERE key > ifnull(?, x'') AND key < ? ORDER BY key LIMIT 1`;
+  const next = `SELECT key, value FROM ${sqlName(table)} WHERE key > ifnull(?, x'') AND key < ? ORDER BY key LIMIT 1`;
   for (let after = start; found.length < limit; ) {
     const [pack] = run(next, after, end).map(toPack);
     if (pack === undefined) break;
@@ -66,7 +66,7 @@ export function writePacked(run: RunSql, [table, key, value]: Change): void {
 
 /** Finds the only pack that can have the row with this key. */
 function findPack(run: RunSql, table: string, key: Key): Pack | undefined {
-  const floor = `SELECT key, value FROM ${quoted(table)} WHERE key >= ? AND key <= ? ORDER BY key DESC LIMIT 1`;
+  const floor = `SELECT key, value FROM ${sqlName(table)} WHERE key >= ? AND key <= ? ORDER BY key DESC LIMIT 1`;
   return run(floor, encodeKey(key.slice(0, 1)), encodeKey(key)).map(toPack)[0];
 }
 

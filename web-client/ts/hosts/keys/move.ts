@@ -9,7 +9,7 @@ import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import { isArrayBuffer, isBlob } from "../../rules/util/kinds.js";
 import type { Host } from "../host.js";
 import { openFile, sealFile } from "./move_file.js";
-import { createDatabase, type Page, readPages, readValues } from "./tables.js";
+import { createDatabase, type TableChunk, readPages, readValues } from "./tables.js";
 
 /** A thief of the file can test passphrases offline, so short ones are refused. */
 const PASSPHRASE_LENGTH_MIN = 12;
@@ -44,7 +44,7 @@ export interface MovedAgent {
   /** With the seed unwrapped. */
   readonly agent: AgentRow;
   readonly locals: Locals;
-  readonly pages: readonly Page[];
+  readonly pages: readonly TableChunk[];
 }
 
 /** @throws {@link ConclaveError} `invalid-options` */
@@ -160,12 +160,12 @@ function arrivals(locals: Locals): number {
   return Number(locals.arrivals ?? 0);
 }
 
-function localPage(locals: Locals): Page {
+function localPage(locals: Locals): TableChunk {
   const values = Object.values(locals).map((text) => new TextEncoder().encode(text));
   return { table: LOCAL, keys: Object.keys(locals).map((name) => [name]), values };
 }
 
-function withoutLocal({ table, keys, values }: Page, ...names: (keyof Locals)[]): Page {
+function withoutLocal({ table, keys, values }: TableChunk, ...names: (keyof Locals)[]): TableChunk {
   const isKept = (_: unknown, index: number): boolean =>
     table !== LOCAL || !names.some((name) => keys[index]?.join() === name);
   return { table, keys: keys.filter(isKept), values: values.filter(isKept) };

@@ -7,7 +7,7 @@
  */
 import { ConclaveError } from "../../rules/errors.js";
 import { describeError } from "../../rules/util/foreign_error.js";
-import type { Page } from "./tables.js";
+import type { TableChunk } from "./tables.js";
 
 const MAGIC = "conclave-move/1\n";
 const SALT_BYTES = 16;
@@ -23,7 +23,7 @@ const LINE_FEED = 10;
 /** Returns an encrypted file of the pages that `fill` writes, one after another. */
 export async function sealFile(
   passphrase: string,
-  fill: (write: (page: Page) => Promise<void>) => Promise<void>,
+  fill: (write: (page: TableChunk) => Promise<void>) => Promise<void>,
 ): Promise<Blob> {
   const salt = crypto.getRandomValues(new Uint8Array(SALT_BYTES));
   const encrypt = await frameCipher("encrypt", passphrase, salt);
@@ -44,7 +44,7 @@ export async function sealFile(
  *
  * @throws {@link ConclaveError} `wrong-passphrase` or `invalid-file`
  */
-export async function openFile(file: Blob, passphrase: string): Promise<Page[]> {
+export async function openFile(file: Blob, passphrase: string): Promise<TableChunk[]> {
   let offset = 0;
   const read = async (length: number): Promise<ArrayBuffer> => {
     if (offset + length > file.size) throw new RangeError("it ends too early");
@@ -62,7 +62,7 @@ export async function openFile(file: Blob, passphrase: string): Promise<Page[]> 
     await decrypt(header.slice(-TAG_BYTES)).catch(() => {
       throw new ConclaveError("wrong-passphrase", "the passphrase does not open this file");
     });
-    const pages: Page[] = [];
+    const pages: TableChunk[] = [];
     for (;;) {
       const sealed = await read(new DataView(await read(LENGTH_BYTES)).getUint32(0));
       // Expected: an OperationError again. The key is right, so the bytes are wrong.
@@ -81,11 +81,11 @@ export async function openFile(file: Blob, passphrase: string): Promise<Page[]> 
 }
 
 /** Throws if the frame has any other shape than a page. */
-function parsePage(frame: Uint8Array): Page {
+function parsePage(frame: Uint8Array): TableChunk {
   let offset = frame.indexOf(LINE_FEED) + 1;
   const [table, keys, lengths] = JSON.parse(new TextDecoder().decode(frame.subarray(0, offset))) as [
     string,
-    Page["keys"],
+    TableChunk["keys"],
     number[],
   ];
   const isCount = (value: number): boolean => Number.isSafeInteger(value) && value >= 0;

@@ -7,7 +7,7 @@ import { rowAt, rowsAfter, rowsWithPrefix } from "../lookups.js";
 import { readRows, withDatabase } from "../rows.js";
 
 /** Some rows of one table. `values[i]` belongs to `keys[i]`. */
-export interface Page {
+export interface TableChunk {
   readonly table: string;
   readonly keys: Key[];
   readonly values: Uint8Array[];
@@ -35,7 +35,11 @@ export function readValues(
 }
 
 /** Passes every row to `visit`. Each table gives at least one page, which may be empty. The caller must hold the store's lock. */
-export function readPages(databases: Databases, name: string, visit: (page: Page) => Promise<void>): Promise<void> {
+export function readPages(
+  databases: Databases,
+  name: string,
+  visit: (page: TableChunk) => Promise<void>,
+): Promise<void> {
   return withDatabase(databases.existing(name), async (database) => {
     for (const table of database.tables) {
       for (let after: Key | undefined = []; after !== undefined; ) {
@@ -49,7 +53,7 @@ export function readPages(databases: Databases, name: string, visit: (page: Page
 }
 
 /** Creates a database with all of these rows, or creates nothing. The database must not exist. */
-export async function createDatabase(databases: Databases, name: string, pages: readonly Page[]): Promise<void> {
+export async function createDatabase(databases: Databases, name: string, pages: readonly TableChunk[]): Promise<void> {
   const changes = pages.flatMap(({ table, keys, values }) =>
     keys.map((key, index) => [table, key, values[index]] as const),
   );

@@ -13,7 +13,7 @@ import type { Server } from "node:net";
 import os from "node:os";
 import path from "node:path";
 import process from "node:process";
-import { isOwn } from "./private_file.js";
+import { belongsToUser } from "./private_file.js";
 
 const FOLDER_PREFIX = "conclave-";
 const isWindows = process.platform === "win32";
@@ -40,7 +40,8 @@ export function readAddress(file: string): string | undefined {
     const { address, lock } = JSON.parse(fs.readFileSync(`${file}.owner`, "utf8")) as { address: string; lock: string };
     // After a crash and a cleaning of the temporary folder, another user could listen at the old address. In a shared
     // folder, that user could also have written the address.
-    const isOurs = isWindows || [path.dirname(address), `${file}.owner`].every((part) => isOwn(fs.lstatSync(part)));
+    const isOurs =
+      isWindows || [path.dirname(address), `${file}.owner`].every((part) => belongsToUser(fs.lstatSync(part)));
     return lock === lockId(file) && isOurs ? address : undefined;
   } catch {
     // Expected: ENOENT, if the store has no owner.

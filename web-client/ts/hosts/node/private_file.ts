@@ -60,13 +60,13 @@ export function closeToOthers(file: string): void {
 }
 
 /** Whether a file or folder belongs to the user of this process. Windows reports no owners. */
-export const isOwn = ({ uid }: fs.Stats): boolean => uid === (process.geteuid?.() ?? uid);
+export const belongsToUser = ({ uid }: fs.Stats): boolean => uid === (process.geteuid?.() ?? uid);
 
 /** An owner can read and replace a file, whatever its mode and its content are. SQLite also plays back a journal that it finds. */
 function refuseOtherOwners(file: string): void {
   for (const part of [...ENDINGS, "-journal"].map((ending) => file + ending)) {
     const found = fs.statSync(part, { throwIfNoEntry: false });
-    if (found === undefined || isOwn(found)) continue;
+    if (found === undefined || belongsToUser(found)) continue;
     throw new ConclaveError(
       "store-unavailable",
       `${part} belongs to another user (uid ${found.uid}), who could read the agent's key: run as that user, or choose another store`,

@@ -11,7 +11,7 @@ import { toBase64url } from "../../rules/util/base64url.js";
 import { HOUR_MS } from "../../rules/util/time.js";
 import { type CallRpc, RecipientClient } from "./recipient_client.js";
 import { RecipientState, type Target, TARGET_GONE } from "./rules/recipient_state.js";
-import { type Listing, type RoundChange, type Rounds, SubscriptionDiff } from "./rules/subscription_diff.js";
+import { type TopicListing, type RoundChange, type Rounds, SubscriptionDiff } from "./rules/subscription_diff.js";
 
 /** How often a running endpoint renews its recipient. A recipient lasts at least a day. */
 export const RENEW_MS = 6 * HOUR_MS;
@@ -20,7 +20,7 @@ export const RENEW_MS = 6 * HOUR_MS;
 const RESTARTS_MAX = 2;
 
 /** Returns the listing of a target's topics. */
-export type ReadListing = (target: Target) => Promise<Listing>;
+export type ReadListing = (target: Target) => Promise<TopicListing>;
 
 /** What a {@link Recipient} uses. */
 export interface Dependencies {
@@ -134,7 +134,7 @@ export class Recipient {
    * Sends the differences to a listing. Returns how many listed topics have found no room, or `again` if the recipient must be
    * registered again first (PUSH-260).
    */
-  async #subscribe(target: Target, listing: Listing): Promise<number | "again"> {
+  async #subscribe(target: Target, listing: TopicListing): Promise<number | "again"> {
     const diff = new SubscriptionDiff(listing);
     diff.record(await this.#deps.rounds(diff.missingRounds(this.#state)));
     while (this.#state.row.phase === "registered") {

@@ -24,7 +24,7 @@ import { SubscriptionEviction } from "./eviction.js";
 import { type ReadListing, Recipient, RENEW_MS } from "./recipient.js";
 import { PushRows } from "./rows.js";
 import type { Target } from "./rules/recipient_state.js";
-import type { Listing, Rounds, TopicWithKey } from "./rules/subscription_diff.js";
+import type { TopicListing, Rounds, TopicWithKey } from "./rules/subscription_diff.js";
 
 /** The least time between two updates in the background, so that a flood of invitations shares its calls and its writes. */
 const GAP_MS = 250;
@@ -180,13 +180,13 @@ export class PushReconciler {
   /** Runs `change` and an update, after all earlier ones. The update sees the engine's topics, and `more`. */
   #update(
     change?: (recipient: Recipient) => Promise<void>,
-    more?: () => Promise<Listing>,
+    more?: () => Promise<TopicListing>,
   ): Promise<ConclaveError | undefined> {
     const result = this.#free.then(async () => {
       const recipient = await this.#recipient;
       await change?.(recipient);
       let own: TopicWithKey[] = [];
-      const readListing = async (target: Target): Promise<Listing> => {
+      const readListing = async (target: Target): Promise<TopicListing> => {
         const others = await more?.();
         own = await this.#listed(target);
         const stored = others?.stored ?? (this.#isLazy ? new Map() : await this.#rows.between());

@@ -4,7 +4,7 @@
  * are in the agent's store, so they move and are deleted with it.
  */
 import type { Shortage } from "../../rules/object/subscriptions.js";
-import type { Change, Database, Row } from "../../hosts/host.js";
+import type { Change, Database, TableRow } from "../../hosts/host.js";
 import { rowAt, rowsAfter } from "../../hosts/lookups.js";
 import { readRows } from "../../hosts/rows.js";
 import type { Dependencies } from "./recipient.js";
@@ -21,8 +21,9 @@ const PAGE_ROWS = 1_000;
 const AFTER_ALL = "~";
 
 const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
-const textOf = ([, value]: Row): string => new TextDecoder().decode(value as Uint8Array);
-const roundsOf = (rows: readonly Row[]): Rounds => new Map(rows.map((row) => [String(row[0][1]), Number(textOf(row))]));
+const textOf = ([, value]: TableRow): string => new TextDecoder().decode(value as Uint8Array);
+const roundsOf = (rows: readonly TableRow[]): Rounds =>
+  new Map(rows.map((row) => [String(row[0][1]), Number(textOf(row))]));
 
 export class PushRows {
   readonly #database: Database;
@@ -46,7 +47,7 @@ export class PushRows {
     ]);
 
   readonly rounds: Dependencies["rounds"] = async (topics) => {
-    let rows: Row[] = [];
+    let rows: TableRow[] = [];
     const lookups = topics.map((topic) => rowAt(TABLE, [SCOPE, topic]));
     if (topics.length > 0)
       await this.#database.transact(false, [TABLE], lookups, (found) => void (rows = found.flat()));
@@ -73,7 +74,7 @@ export class PushRows {
 
   /** The subscriptions after one topic, up to and including another. By default all. */
   async between(after = "", last = AFTER_ALL): Promise<Rounds> {
-    const rows: Row[] = [];
+    const rows: TableRow[] = [];
     for (;;) {
       const from = rows.at(-1)?.[0] ?? [SCOPE, after];
       const page = await readRows(this.#database, rowsAfter(TABLE, from, PAGE_ROWS, [SCOPE, last, 0]));

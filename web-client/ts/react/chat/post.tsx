@@ -77,7 +77,7 @@ function Step({ kind, done, members, show }: StepProps): ReactNode {
 }
 
 /** Each signature changes one row, and the others are not rendered again. */
-export const Post = /* @__PURE__ */ memo(function Post(props: PostProps): ReactNode {
+export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps): ReactNode {
   const { row, repliedTo, continues, isLast, members, scroller, renderDetails, show } = props;
   const { words } = show;
   const [isOpen, setIsOpen] = useState(false);

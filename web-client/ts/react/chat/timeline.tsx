@@ -4,7 +4,7 @@ import type { AgentAddress } from "../../rules/types.js";
 import { partyOfMember } from "../../conversations/rules/membership.js";
 import type { ConversationSnapshot, Row } from "../../conversations/rules/types.js";
 import type { ConversationActions } from "../../conversations/types.js";
-import { Post, type Signer } from "./post.js";
+import { PostItem, type Signer } from "./post.js";
 import type { Presenter } from "./presenter.js";
 import { withRelations } from "./rules/post.js";
 import { Button } from "./task.js";
@@ -35,7 +35,7 @@ export function Timeline({ own, view, progress, renderDetails, renderAfter, show
     return (
       <Fragment key={row.key}>
         {isFirstNew && <li className="conclave-first-new">{words.firstNew}</li>}
-        <Post
+        <PostItem
           row={row}
           repliedTo={repliedTo}
           isCrossed={isCrossed}

@@ -4,11 +4,11 @@
  */
 import type { EndpointEvent } from "../events.js";
 import type { AgentAddress } from "../types.js";
-import type { Fields } from "./line.js";
+import type { LogFields } from "./line.js";
 import { type Log, ROUTINE_CODES } from "./log.js";
 import type { Level } from "./logger.js";
 
-type EventLine = readonly [level: Level, message: string, fields: Fields];
+type EventLine = readonly [level: Level, message: string, fields: LogFields];
 
 /**
  * Logs an event, unless its line would repeat that of `previous`, the last event about the same subject. So a post writes one line for

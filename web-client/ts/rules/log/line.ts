@@ -6,7 +6,7 @@ import { ConclaveError } from "../errors.js";
 import { describeError, printableText } from "../util/foreign_error.js";
 
 /** Ids and reasons. The type admits no object and no bytes, so nobody logs a post or a key by passing it whole. */
-export type Fields = Readonly<Record<string, string | number | boolean | null | undefined>>;
+export type LogFields = Readonly<Record<string, string | number | boolean | null | undefined>>;
 
 /** The most characters of one value. */
 const VALUE_LENGTH_MAX = 500;
@@ -16,7 +16,7 @@ const NEEDS_NO_QUOTES = /^[\w.,:@/+-]+$/;
 const UNPRINTABLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 
 /** Leaves out the fields that are `null` or `undefined`. A `reason` may be a server's text, so its tokens are hidden. */
-export function formatLine(message: string, fields: Fields): string {
+export function formatLine(message: string, fields: LogFields): string {
   const given = Object.entries(fields).filter(([, value]) => value !== undefined && value !== null);
   const pairs = given.map(
     ([name, value]) => `${name}=${formatValue(name === "reason" ? printableText(String(value)) : String(value))}`,
@@ -35,7 +35,7 @@ export function withoutQuotation(reason: string): string {
 }
 
 /** The code and the reason of an error. */
-export function errorFields(error: unknown): Fields {
+export function errorFields(error: unknown): LogFields {
   if (!(error instanceof ConclaveError)) return { reason: describeError(error) };
   const { code, message } = error;
   // The first names the keys and numbers of a content, and the second may quote a stored row.

@@ -4,7 +4,7 @@
  */
 import { type ErrorCode, hasCode } from "../errors.js";
 import { isError, isPromise } from "../util/kinds.js";
-import { errorFields, type Fields, formatLine, formatValue } from "./line.js";
+import { errorFields, type LogFields, formatLine, formatValue } from "./line.js";
 import { type Level, LEVELS, type Logger, type LogRecord } from "./logger.js";
 import { RateLimit } from "./rate_limit.js";
 
@@ -55,41 +55,41 @@ export class Log {
   }
 
   /** Logs a step that helps to find a fault. */
-  debug(message: string, fields?: Fields): void {
+  debug(message: string, fields?: LogFields): void {
     this.write("debug", message, fields);
   }
 
   /** Logs a normal event that an operator wants to see. */
-  info(message: string, fields?: Fields): void {
+  info(message: string, fields?: LogFields): void {
     this.write("info", message, fields);
   }
 
   /** Logs a problem after which the work goes on. */
-  warn(message: string, fields?: Fields): void {
+  warn(message: string, fields?: LogFields): void {
     this.write("warn", message, fields);
   }
 
   /** Logs a problem that somebody must fix. */
-  error(message: string, fields?: Fields): void {
+  error(message: string, fields?: LogFields): void {
     this.write("error", message, fields);
   }
 
   /** Logs an error that no caller gets, as "`work` failed". Work that was cancelled has not failed. */
-  failed(work: string, error: unknown, fields?: Fields): void {
+  failed(work: string, error: unknown, fields?: LogFields): void {
     if (hasCode(error, "closed") || (isError(error) && error.name === "AbortError")) return;
     const isRoutine = hasCode(error, ...ROUTINE_CODES) || (isError(error) && error.name === "TimeoutError");
     this.write(isRoutine ? "debug" : "warn", `${work} failed`, { ...fields, ...errorFields(error) });
   }
 
   /** {@link failed} as the handler for a promise's `catch`. */
-  onFailure(work: string, fields?: Fields): (error: unknown) => undefined {
+  onFailure(work: string, fields?: LogFields): (error: unknown) => undefined {
     return (error) => {
       this.failed(work, error, fields);
     };
   }
 
   /** Logs a line, unless its rate limit is reached. */
-  write(level: Level, message: string, fields: Fields = {}): void {
+  write(level: Level, message: string, fields: LogFields = {}): void {
     if (!this.isEnabled(level)) return;
     const key = `${level} ${message}`;
     const limit = this.#limits.get(key) ?? new RateLimit(level);

@@ -6,7 +6,7 @@ import { invalidOptions } from "../errors.js";
 import { tagOf } from "./kinds.js";
 
 /** Lists each option of a type, or of every alternative of a union. The compiler refuses a list that lacks one, or has one too many. */
-export type Names<Options> = Readonly<Record<Options extends unknown ? keyof Options : never, true>>;
+export type OptionNames<Options> = Readonly<Record<Options extends unknown ? keyof Options : never, true>>;
 
 /** Throws unless its argument is `undefined`, or an object with known names only. */
 export type OptionCheck = (options: unknown) => void;
@@ -23,7 +23,7 @@ const SYNONYMS: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** Makes the check for one function's options. Its errors never show a value, which may be a secret. */
-export function optionCheck<Options>(names: Names<Options>, toError = invalidOptions): OptionCheck {
+export function optionCheck<Options>(names: OptionNames<Options>, toError = invalidOptions): OptionCheck {
   const known = Object.keys(names);
   return (options) => {
     if (options === undefined) return;

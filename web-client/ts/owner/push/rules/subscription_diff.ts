@@ -14,7 +14,7 @@ export type Rounds = ReadonlyMap<string, number>;
 export type TopicWithKey = readonly [topic: string, key: string | undefined];
 
 /** The topics that one update sees. */
-export interface Listing {
+export interface TopicListing {
   /** Those that should have a subscription, the most important first. */
   readonly listed: readonly TopicWithKey[];
   /** Whether a topic would be listed if it should have a subscription. Only such a topic loses one by not being listed. */
@@ -41,11 +41,11 @@ export interface Batch {
 }
 
 export class SubscriptionDiff {
-  readonly #listing: Listing;
+  readonly #listing: TopicListing;
   readonly #listed: ReadonlySet<string>;
   readonly #rounds: Map<string, number>;
 
-  constructor(listing: Listing) {
+  constructor(listing: TopicListing) {
     this.#listing = listing;
     this.#listed = new Set(listing.listed.map(([topic]) => topic));
     this.#rounds = new Map(listing.stored);
