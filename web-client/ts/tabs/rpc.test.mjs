@@ -148,6 +148,17 @@ describe("an RPC client of the owner", () => {
     assert.ok(endpoint.asked[0].signal.aborted);
   });
 
+  test("the owner sends no answer to a call that was aborted", async () => {
+    const endpoint = new Scripted();
+    const answered = [];
+    const session = connectTo(endpoint).server.accept(({ number }) => answered.push(number));
+    for (const number of [1, 2]) session.receive({ kind: "call", number, operation: "send", args: [] });
+    session.receive({ kind: "abort", number: 1 });
+    for (const { resolve } of endpoint.asked) resolve();
+    await turn();
+    assert.deepEqual(answered, [2]);
+  });
+
   test("a call that waits while the owner's endpoint ends gets no answer, and is left for the next owner", async () => {
     const endpoint = new Scripted();
     const { rpc } = connectTo(endpoint);

@@ -61,28 +61,29 @@ export class RpcServer {
       if (operation === "unsubscribe") return named && unsubscribe();
       return this.#endpoint.call(operation, args, signal);
     };
-    const reply: SendMessage = (message) => {
-      if (!isClosed) post(message);
-    };
     const run = async ({ number, operation, args }: TabMessage & { kind: "call" }): Promise<void> => {
       if (isClosed || open.has(number)) return;
       // An aborted call still counts until it has finished here.
       if (open.size >= IN_FLIGHT_MAX)
-        return reply({ kind: "failure", epoch, number, failure: toCore(tooManyCalls(operation)) });
+        return post({ kind: "failure", epoch, number, failure: toCore(tooManyCalls(operation)) });
       const controller = new AbortController();
       const { signal } = controller;
       open.set(number, controller);
+      // A tab forgets a call when it aborts it, so nobody would read the answer.
+      const answer = (message: TabMessage): void => {
+        if (!signal.aborted) post(message);
+      };
       try {
         if (operation === "watch") {
-          const stop = this.#endpoint.watch((events) => reply({ kind: "events", epoch, number, events }), args);
+          const stop = this.#endpoint.watch((events) => answer({ kind: "events", epoch, number, events }), args);
           await whenAborted(signal);
           stop();
         } else {
           const result = await perform(number, operation, args, signal);
-          if (result !== OWNER_ENDED) reply({ kind: "response", epoch, number, result });
+          if (result !== OWNER_ENDED) answer({ kind: "response", epoch, number, result });
         }
       } catch (thrown) {
-        reply({ kind: "failure", epoch, number, failure: toCore(thrown) });
+        answer({ kind: "failure", epoch, number, failure: toCore(thrown) });
       } finally {
         open.delete(number);
       }
