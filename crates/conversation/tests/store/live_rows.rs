@@ -1,7 +1,9 @@
 //! Tests how commits reach the tables: few writes, nothing lost at a restart, and the fence.
 
 use conclave_conversation::store::rows::OutboundRow;
-use conclave_conversation::store::transition::{BeginOutbound, CompleteOutbound, Enqueue, MergeEvidence};
+use conclave_conversation::store::transition::{
+    AcknowledgeDelivery, BeginOutbound, CompleteOutbound, Enqueue, MergeEvidence,
+};
 use conclave_conversation::store::{
     Flush, Key, LiveRows, MirroredRows, Refusal, Snapshot, Table, Transition, Write,
 };
@@ -89,6 +91,17 @@ fn each_commit_of_a_post_writes_two_rows_and_only_its_record_reaches_another_tab
         [],
         "a repetition writes nothing"
     );
+    let acknowledging = AcknowledgeDelivery {
+        conversation_id: id(CONVERSATION),
+        ordinal: 1,
+        delivery_token: id("dlv_1"),
+    };
+    assert_eq!(
+        database.commit(&[acknowledging.into()], Flush::WhenDue),
+        [Table::CertifiedRecords, journal],
+        "an acknowledgment raises the fence, and does not rewrite the journal"
+    );
+    database.restart();
     let mut flushed = database.commit(&[], Flush::Now);
     flushed.sort();
     flushed.dedup();

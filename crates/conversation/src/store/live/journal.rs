@@ -12,7 +12,7 @@ use serde_json::Value;
 use super::is_among;
 use crate::store::{Corruption, Key, KeyPart, Page, Read, Snapshot, Table, Write};
 
-/// Every commit rewrites the journal, so it is flushed when it exceeds this many bytes. Chromium would keep a value of 64 KiB in a
+/// Most commits rewrite the journal, so it is flushed when it exceeds this many bytes. Chromium would keep a value of 64 KiB in a
 /// file of its own.
 const JOURNAL_BYTES_MAX: usize = 60 * 1024;
 
@@ -74,7 +74,7 @@ impl Journal {
     }
 
     /// Journals one commit's writes of short-lived rows. Returns the writes for the database: those of the other rows, those of
-    /// a flush, and the journal itself. `existed` says whether the row of a write existed before the commit.
+    /// a flush, and the journal itself if it has changed. `existed` says whether the row of a write existed before the commit.
     pub(super) fn append(
         &mut self,
         decided: Vec<Write>,
@@ -87,10 +87,12 @@ impl Journal {
         // A table keeps a deleted row until the flush, and a forgotten conversation must be gone at once.
         let forgets = decided.iter().any(|write| write.target().0 == Table::Tombstones);
         let mut writes = Vec::new();
+        let mut has_changed = false;
         for write in decided {
             if write.target().0.is_short_lived() {
                 let existed = existed(&write);
                 self.add(write, existed);
+                has_changed = true;
             } else {
                 writes.push(write);
             }
@@ -104,8 +106,11 @@ impl Journal {
         {
             writes.extend(self.changes.drain(..).map(|change| change.write));
             text.clear();
+            has_changed = true;
         }
-        writes.push(put(CHANGES, text));
+        if has_changed {
+            writes.push(put(CHANGES, text));
+        }
         writes
     }
 
