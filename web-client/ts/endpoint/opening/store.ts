@@ -2,7 +2,7 @@
  * Some tasks, such as deleting or inspecting a store, must work even if its endpoint cannot open. The static methods of `Endpoint`
  * call {@link Store} for them, and document each step.
  */
-import { checkOpenOptions } from "./open_options.js";
+import { checkOpenOptions, type SetupOptions } from "./open_options.js";
 import { throwFromCore } from "../../wasm/core_errors.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { Host } from "../../hosts/host.js";
@@ -18,26 +18,30 @@ import type { HttpOptions } from "../../backend/transport/http_options.js";
 import { connectTo, fetchIdentifier, identify, storedAddress } from "../../deployment/deployment.js";
 import { findLogin, loginOf } from "../../deployment/login.js";
 import type { StoreInspection } from "../../wasm/results.js";
-import type { WasmSource } from "../../wasm/source.js";
 import type { UserAddress } from "../../rules/types.js";
+
+/**
+ * The options of `Endpoint.open` that apply however the store is selected.
+ * @inline
+ */
+interface StoreAccess extends Pick<SetupOptions, "wasm" | "confirmAddress"> {}
 
 /**
  * Selects a store: by `url` and `name`, by `url` and `user`, by `storageName`, or by its file. With only `url`, it is the store of
  * the user who is logged in. A store in memory needs `store`, and `url` or `storageName`.
- *
- * @inlineType WasmSource
  */
-export type StoreOptions = { readonly wasm?: WasmSource; readonly confirmAddress?: boolean } & (
-  | (HttpOptions & {
-      readonly name?: string;
-      readonly user?: UserAddress | undefined;
-      readonly url: string | URL;
-      readonly credential?: Credential;
-      readonly storageName?: undefined;
-    })
-  | { readonly storageName: string }
-  | { readonly store: string | URL }
-);
+export type StoreOptions = StoreAccess &
+  (
+    | (HttpOptions & {
+        readonly name?: string;
+        readonly user?: UserAddress | undefined;
+        readonly url: string | URL;
+        readonly credential?: Credential;
+        readonly storageName?: undefined;
+      })
+    | { readonly storageName: string }
+    | { readonly store: string | URL }
+  );
 
 /** One agent's store, which need not exist. */
 export interface Store {
