@@ -1,8 +1,10 @@
-// The events of one step travel in one message, and no message overtakes them.
+// The events of one step travel in one message, no message overtakes them, and a tab notices if one is lost.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EventBatcher } from "./event_batcher.ts";
+import { RpcClient } from "./rpc_client.ts";
+import { RpcServer } from "./rpc_server.ts";
 
 const events = (number, ...list) => ({ kind: "events", epoch: "e", number, events: list });
 
@@ -25,4 +27,27 @@ test("a burst is split into messages of a bounded size", async () => {
   const sent = await sentFor(Array.from({ length: 150 }, (_, at) => events(1, at)));
   const sizes = sent.map((message) => message.events.length);
   assert.deepEqual(sizes, [64, 64, 22]);
+});
+
+test("a watch that has lost a message begins again with the next one", async () => {
+  const watchers = new Set();
+  const owner = {
+    watch(watcher) {
+      watchers.add(watcher);
+      watcher(["state"]);
+      return () => watchers.delete(watcher);
+    },
+  };
+  const batcher = new EventBatcher((message) => message.events.includes("lost") || rpc.receive(message));
+  const rpc = new RpcClient("e", new RpcServer(owner, "e").accept((message) => batcher.send(message)).receive);
+  const received = [];
+  const stop = rpc.watch((list) => received.push(...list));
+  for (const step of [["a", "b"], ["c"], ["lost"], ["d"], ["e"]]) {
+    for (const event of step) for (const watcher of watchers) watcher([event]);
+    await new Promise(setImmediate);
+  }
+  assert.deepEqual(received, ["state", "a", "b", "c", "state", "e"]);
+  stop();
+  await new Promise(setImmediate);
+  assert.equal(watchers.size, 0);
 });

@@ -24,8 +24,9 @@ export class EventBatcher {
       return this.#post(message);
     }
     if (this.#waiting.size === 0) queueMicrotask(() => this.flush());
-    const events = [...(this.#waiting.get(message.number)?.events ?? []), ...message.events];
-    this.#waiting.set(message.number, { ...message, events });
+    const earlier = this.#waiting.get(message.number);
+    const events = [...(earlier?.events ?? []), ...message.events];
+    this.#waiting.set(message.number, { ...(earlier ?? message), events });
     if (events.length >= EVENTS_MAX) this.flush();
   }
 

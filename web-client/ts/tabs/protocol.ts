@@ -28,7 +28,8 @@ const FIELDS = {
   bye: { epoch: "string" },
   response: { epoch: "string", number: "number", result: "any" },
   failure: { epoch: "string", number: "number", failure: "object" },
-  events: { epoch: "string", number: "number", events: "array" },
+  /** `offset` counts the watch's earlier events, so that a tab notices a lost message. */
+  events: { epoch: "string", number: "number", offset: "number", events: "array" },
 } as const;
 
 interface Types {

@@ -59,7 +59,7 @@ describe("messages between tabs", () => {
       { kind: "bye", epoch: "e" },
       { kind: "response", epoch: "e", number: 1, result: "" },
       { kind: "failure", epoch: "e", number: 1, failure: { code: "closed" } },
-      { kind: "events", epoch: "e", number: 1, events: [] },
+      { kind: "events", epoch: "e", number: 1, offset: 0, events: [] },
     ]) {
       const { protocol, ...read } = parse(withVersion(message));
       assert.equal(protocol, PROTOCOL);
@@ -79,7 +79,7 @@ describe("messages between tabs", () => {
       { kind: "hello", tab: "a" },
       { ...good, number: "1" },
       { ...good, epoch: undefined },
-      { ...good, kind: "events", events: {} },
+      { ...good, kind: "events", offset: 0, events: {} },
       { ...good, kind: "toString" },
       { ...good, protocol: String(PROTOCOL) },
       { protocol: PROTOCOL, kind: "failure", epoch: "e", number: 1, failure: null },

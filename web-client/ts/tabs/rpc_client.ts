@@ -23,7 +23,7 @@ export class RpcClient {
   /** `undefined` after `disconnect`. */
   #post: SendMessage | undefined;
   readonly #pending = new Map<number, Deferred<unknown>>();
-  readonly #watchers = new Map<number, Watcher>();
+  readonly #watchers = new Map<number, (message: TabMessage & { kind: "events" }) => void>();
 
   constructor(epoch: string, post: SendMessage) {
     this.epoch = epoch;
@@ -49,23 +49,36 @@ export class RpcClient {
     return response.promise.finally(() => signal.removeEventListener("abort", abort));
   }
 
-  /** Returns a function that stops watching. */
+  /** Returns a function that stops watching. After a lost message the watch begins again, as it would at a new owner. */
   watch(watcher: Watcher, logLevels: readonly Level[] = []): () => void {
     const { epoch } = this;
-    const number = ++lastNumber;
-    this.#watchers.set(number, watcher);
-    this.#post?.({ kind: "call", epoch, number, operation: "watch", args: logLevels });
-    return () => {
+    let number: number;
+    const stop = (): void => {
       this.#watchers.delete(number);
       this.#post?.({ kind: "abort", epoch, number });
     };
+    const start = (): void => {
+      let received = 0;
+      number = ++lastNumber;
+      this.#watchers.set(number, ({ offset, events }) => {
+        if (offset !== received) {
+          stop();
+          return start();
+        }
+        received += events.length;
+        watcher(events as Parameters<Watcher>[0]);
+      });
+      this.#post?.({ kind: "call", epoch, number, operation: "watch", args: logLevels });
+    };
+    start();
+    return stop;
   }
 
   /** Handles a message from the owner. */
   receive(message: TabMessage): void {
     if (message.kind === "response") this.#remove(message.number)?.resolve(message.result);
     else if (message.kind === "failure") this.#remove(message.number)?.reject(fromCore(message.failure));
-    else if (message.kind === "events") this.#watchers.get(message.number)?.(message.events as Parameters<Watcher>[0]);
+    else if (message.kind === "events") this.#watchers.get(message.number)?.(message);
   }
 
   /** Call this when the owner is gone, or when this tab leaves it. */

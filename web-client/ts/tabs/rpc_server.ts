@@ -75,7 +75,12 @@ export class RpcServer {
       };
       try {
         if (operation === "watch") {
-          const stop = this.#endpoint.watch((events) => answer({ kind: "events", epoch, number, events }), args);
+          let sent = 0;
+          const stop = this.#endpoint.watch((events) => {
+            const offset = sent;
+            sent += events.length;
+            answer({ kind: "events", epoch, number, offset, events });
+          }, args);
           await whenAborted(signal);
           stop();
         } else {
