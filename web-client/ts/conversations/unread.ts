@@ -59,7 +59,9 @@ export class Unread {
   }
 
   take(event: EndpointEvent | ViewEvent): void {
-    if (event.kind === "view" && event.stored === "delivery" && !this.#index.append(event)) this.invalidate();
+    // While a read is due, it alone knows the next sequence: a Durable Object renumbers the deliveries that it loads late.
+    if (event.kind === "view" && event.stored === "delivery" && !(this.#latestRead && this.#index.append(event)))
+      this.invalidate();
     if (event.kind === "acknowledgment") this.#remove(event.id);
     if (event.kind === "value" && event.key.startsWith(SEEN)) {
       const affected = (address: Address): boolean => seenKey(address) === event.key;

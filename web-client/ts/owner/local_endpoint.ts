@@ -148,8 +148,8 @@ export const OPERATIONS = {
   }),
   forget: operation([String, flag], async ({ handle, events }, address, bars) => {
     await handle.forget(address, bars);
-    await deleteArrivals(handle.database(), address);
     events.changed({ kind: "contacts" });
+    await deleteArrivals(handle.database(), address);
   }),
   conversations: operation([], ({ handle }) => handle.conversations()),
   name: operation([], ({ handle }) => handle.name()),
