@@ -97,6 +97,18 @@ test("`settled` does not wait until a repeated `sendOnce` is certified", async (
   for (const { reason } of await sends) assert.equal(reason.code, "delivery-pending");
 });
 
+test("a `sendOnce` that is stored while its tab closes does not fail as if it were lost", async () => {
+  const away = await program("absent");
+  await away.close();
+  await using owner = await program("hasty");
+  const tab = await program("hasty");
+  await Promise.all([
+    assert.rejects(tab.sendOnce(away.address, "key", "hello"), { code: "delivery-pending" }),
+    tab.close(),
+  ]);
+  assert.ok(await owner.findSent(away.address, "key"));
+});
+
 test("`settled` names a group whose first post waits for the topic's secret, until that post has left", async () => {
   const names = ["ann", "ben", "cem"];
   const agents = await Promise.all(names.map(program));

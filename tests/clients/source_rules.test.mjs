@@ -52,5 +52,7 @@ const filesAboveWith = (pattern) => [
 ];
 
 test("every sender above the endpoint lists its work in `PendingSends`, so `settled` and a sign-out overlook none", () => {
-  assert.deepEqual(filesAboveWith(/endpoint\.(send|sendOnce)\(/), filesAboveWith(/pendingSends\.prepare\(/));
+  const senders = ["web-client/ts/agents/reply.ts", "web-client/ts/conversations/send_post.ts"];
+  for (const call of [/endpoint\.(send|sendOnce)\(/, /pendingSends\.prepare\(/])
+    assert.deepEqual(filesAboveWith(call).sort(), senders);
 });

@@ -262,6 +262,7 @@ export class Endpoint {
   /**
    * Sends a post to an agent or a group. Resolves when the post is certified: signed and stored by a quorum of the
    * members, including this agent. A string is sent as one text part. With `{ until: "stored" }`, it waits only for the store.
+   * Until the post is stored, a browser asks the person before it leaves the page.
    *
    * Posts to one conversation are certified in the order of the calls, even if the caller does not wait in between. The members can
    * read a post before that, from its stage `sent` on. To leave without waiting for them, see {@link Endpoint.settled}.
@@ -661,8 +662,8 @@ export class Endpoint {
    * @example
    * ```ts
    * alice.send("agent:bob", "Call me when you land").catch(() => undefined);
-   * await alice.settled({ signal: AbortSignal.timeout(20_000) });
-   * await alice.close(); // Bob reads the post at his next visit
+   * await alice.settled({ signal: AbortSignal.timeout(20_000) }).finally(() => alice.close());
+   * // Bob reads the post at his next visit
    * ```
    *
    * @throws {@link ConclaveError} `delivery-pending` if all else is done, but a stored post cannot leave: for example, a new group or a

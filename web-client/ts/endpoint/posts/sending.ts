@@ -2,12 +2,13 @@
  * Posts must keep the order of the app's calls, and a call that is repeated after a tab has crashed must not make a second post. So this
  * checks a post, gives it its id, and passes it to the tab that runs the engine, all without awaiting anything.
  */
-import { ConclaveError, invalidOptions } from "../../rules/errors.js";
+import { ConclaveError, hasCode, invalidOptions } from "../../rules/errors.js";
 import { errorFields } from "../../rules/log/line.js";
 import type { Log } from "../../rules/log/log.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { SendOptions, SentPost } from "../../rules/types.js";
 import { toBase64url } from "../../rules/util/base64url.js";
+import { describeError } from "../../rules/util/foreign_error.js";
 import { encodeContent, LONE_SURROGATE } from "../../rules/content/encode.js";
 import type { PendingSends } from "./pending_sends.js";
 import type { KeyedPost } from "../../wasm/results.js";
@@ -41,7 +42,13 @@ export async function sendOnce(
     client.call("sendOnce", [address, json, postId, untilStored, keyOf(key)], options.signal);
   // The key may have a post with another id, and then no event says that this send is stored. So it takes two calls.
   const stored = pending.track(postId, () => call(true));
-  return logged(client.log, post, endsWhenStored ? stored : stored.then(() => call(false)));
+  return logged(client.log, post, endsWhenStored ? stored : stored.then(() => call(false).catch(asPending)));
+}
+
+/** A `close` or a sign-out can come between the two calls of `sendOnce`. Their errors would say that nothing was stored. */
+function asPending(cause: unknown): never {
+  if (!hasCode(cause, "closed", "certification-unavailable")) throw cause;
+  throw new ConclaveError("delivery-pending", `the post is stored, but: ${describeError(cause)}`, { cause });
 }
 
 /** @internal */
