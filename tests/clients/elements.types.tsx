@@ -1,5 +1,5 @@
-/** Loose declarations of React would let any prop compile. This file fails then: `tsc -p tsconfig.types.json`. It is never run or shipped. */
-import { Chat } from "./chat/chat.js";
+/** Loose declarations of React would let any prop compile. This file fails then: `tsc -p web-client/tsconfig.types.json`. It is never run. */
+import { Chat } from "../../web-client/ts/react/chat/chat.js";
 
 // @ts-expect-error: a handler is a function.
 export const wrongHandler = <button onClick={42} />;
