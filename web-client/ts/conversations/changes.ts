@@ -20,13 +20,13 @@ export function only(changed: Address): Affected {
  */
 export type HistoryChange = ViewEvent | "unknown";
 
-type Watcher = (affected: Affected, change: HistoryChange | undefined) => void;
+type ChangeWatcher = (affected: Affected, change: HistoryChange | undefined) => void;
 
 export class Changes {
-  readonly #watchers = new Set<Watcher>();
+  readonly #watchers = new Set<ChangeWatcher>();
 
   /** Returns the function that stops it. */
-  watch(watcher: Watcher): () => void {
+  watch(watcher: ChangeWatcher): () => void {
     this.#watchers.add(watcher);
     return () => void this.#watchers.delete(watcher);
   }

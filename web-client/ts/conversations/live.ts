@@ -27,7 +27,7 @@ export interface Live<T extends LoadState> {
 
 type Fields = Record<string, unknown>;
 
-/** What `keepUnchanged` has returned in place of an object. A source that gives that object again, such as a cached row, costs no comparison. */
+/** What `keepUnchanged` has returned in place of an object. A options that gives that object again, such as a cached row, costs no comparison. */
 const results = /* @__PURE__ */ new WeakMap<object, object>();
 
 /** The field by which an item of a list is found again after it has moved. */
@@ -80,7 +80,7 @@ function keepFields(previous: Fields, next: Fields): Fields {
 }
 
 /** How a {@link LiveValue} gets its snapshots. */
-export interface LiveSource<T> {
+export interface LiveOptions<T> {
   readonly initial: T;
   /** What stays if the endpoint fails to open after early reads. By default `initial`. */
   readonly empty?: T;
@@ -105,18 +105,18 @@ export function withError<T extends LoadState>(snapshot: T, thrown: unknown): T 
 export class LiveValue<T extends LoadState> implements Live<T> {
   #value: T;
   readonly #endpoint: Endpoint;
-  readonly #source: LiveSource<T>;
+  readonly #options: LiveOptions<T>;
   readonly #reads = new CoalescingTask(() => this.#read());
   readonly #listeners = new Set<() => void>();
   #stopWatching: (() => void) | undefined;
   /** What has ended the endpoint. */
   #failure: ConclaveError | undefined;
 
-  constructor(endpoint: Endpoint, source: LiveSource<T>) {
+  constructor(endpoint: Endpoint, options: LiveOptions<T>) {
     bindMembers(this);
     this.#endpoint = endpoint;
-    this.#source = source;
-    this.#value = source.initial;
+    this.#options = options;
+    this.#value = options.initial;
   }
 
   get isWatched(): boolean {
@@ -133,7 +133,7 @@ export class LiveValue<T extends LoadState> implements Live<T> {
     own();
     this.#listeners.add(own);
     if (this.#stopWatching === undefined) {
-      const stop = this.#source.watch(() => this.refresh());
+      const stop = this.#options.watch(() => this.refresh());
       const following = new AbortController();
       this.#stopWatching = () => {
         following.abort();
@@ -172,7 +172,7 @@ export class LiveValue<T extends LoadState> implements Live<T> {
 
   async #read(): Promise<T> {
     try {
-      const next = await this.#source.read();
+      const next = await this.#options.read();
       // A read can succeed from caches alone.
       if (this.#endpoint.state.connection.isStorageFull) throw storageFull();
       if (this.#failure !== undefined) throw this.#failure;
@@ -201,7 +201,7 @@ export class LiveValue<T extends LoadState> implements Live<T> {
     // The app has closed the endpoint, which is no failure of a value that was read.
     if (this.#failure === undefined && hasCode(thrown, "closed") && !this.#value.isLoading && !isRefused) return;
     const before = this.#value.error;
-    const { initial, empty = initial } = this.#source;
+    const { initial, empty = initial } = this.#options;
     const kept = isRefused ? { ...empty, error: before } : this.#value;
     const { error } = this.set(withError(kept, this.#failure ?? thrown));
     // A page may show no error. The others are the app's doing, or are in the log already.

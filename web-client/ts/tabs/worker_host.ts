@@ -89,6 +89,7 @@ export function preload(start: () => Worker, unneeded: AbortSignal): () => Worke
   let spare: Worker | undefined;
   try {
     const worker = (spare = start());
+    // Unlike the caller's own worker, this one runs nothing yet, so every error is a failure to load.
     worker.addEventListener("error", () => failedEarly.add(worker));
   } catch {
     // Expected: a SecurityError, which the next call of `start` reports.

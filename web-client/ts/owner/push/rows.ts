@@ -3,6 +3,7 @@
  * `recipient.ts`: one for the target, and one for each topic with the *round* (a generation counter) in which it was subscribed to. They
  * are in the agent's store, so they move and are deleted with it.
  */
+import { rowText } from "../value_rows.js";
 import type { Shortage } from "../../rules/object/subscriptions.js";
 import type { Change, Database, TableRow } from "../../hosts/host.js";
 import { rowAt, rowsAfter } from "../../hosts/lookups.js";
@@ -21,9 +22,8 @@ const PAGE_ROWS = 1_000;
 const AFTER_ALL = "~";
 
 const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
-const textOf = ([, value]: TableRow): string => new TextDecoder().decode(value as Uint8Array);
 const roundsOf = (rows: readonly TableRow[]): Rounds =>
-  new Map(rows.map((row) => [String(row[0][1]), Number(textOf(row))]));
+  new Map(rows.map((row) => [String(row[0][1]), Number(rowText(row))]));
 
 export class PushRows {
   readonly #database: Database;
@@ -35,7 +35,7 @@ export class PushRows {
   /** `undefined` if push was never enabled. */
   async recipient(): Promise<string | undefined> {
     const [row] = await readRows(this.#database, rowAt(TABLE, RECIPIENT));
-    return row && textOf(row);
+    return row && rowText(row);
   }
 
   readonly store: Dependencies["store"] = (row, rounds) =>
@@ -57,7 +57,7 @@ export class PushRows {
   /** The last warning to the app that the deployment's limit left some topics without a subscription. */
   async reportedShortage(): Promise<Shortage | undefined> {
     const [row] = await readRows(this.#database, rowAt(TABLE, SHORTAGE));
-    return row && JSON.parse(textOf(row));
+    return row && JSON.parse(rowText(row));
   }
 
   storeReportedShortage(shortage: Shortage): Promise<void> {

@@ -24,7 +24,7 @@ export interface ConversationListProps extends ChatAppearance {
   readonly onSelect: (address: GroupAddress) => void;
 }
 
-function Preview({ summary: { last, members }, show }: Pick<LineProps, "summary" | "show">): ReactNode {
+function Preview({ summary: { last, members }, show }: Pick<LineItemProps, "summary" | "show">): ReactNode {
   if (last === undefined) return show.words.noPosts;
   const author = last.mine ? show.words.you : members.length > 1 && show.name(last.from);
   const text = shortened(last.text || markHidden(last.files[0]?.name ?? ""), PREVIEW_LENGTH_MAX);
@@ -42,13 +42,18 @@ function markOf({ isEnded, isInvitation }: ConversationSummary, { words }: Prese
   return isInvitation ? words.isInvitation : undefined;
 }
 
-interface LineProps extends Pick<ConversationListProps, "onSelect"> {
+interface LineItemProps extends Pick<ConversationListProps, "onSelect"> {
   readonly isSelected: boolean;
   readonly summary: ConversationSummary;
   readonly show: Presenter;
 }
 
-const Line = /* @__PURE__ */ memo(function Line({ summary, isSelected, onSelect, show }: LineProps): ReactNode {
+const LineItem = /* @__PURE__ */ memo(function LineItem({
+  summary,
+  isSelected,
+  onSelect,
+  show,
+}: LineItemProps): ReactNode {
   const { address, sharedAddress, members, last, unread } = summary;
   const { words } = show;
   // An upload can fail while the person looks at another conversation.
@@ -113,7 +118,7 @@ export function ConversationList(props: ConversationListProps): ReactNode {
       {isEmpty && <p className="conclave-hint">{isLoading ? words.loading : words.noConversations}</p>}
       <ul ref={list} className="conclave-items" aria-label={words.conversations} aria-busy={isLoading}>
         {conversations.map((summary) => (
-          <Line
+          <LineItem
             key={summary.address}
             summary={summary}
             isSelected={selected === summary.address || selected === summary.sharedAddress}

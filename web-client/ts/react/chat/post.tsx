@@ -50,13 +50,13 @@ function outcomeText(row: Row, { words }: Presenter): string {
   return outcome.kind === "failed" ? words.failed(outcome.reason) : words[outcome.kind];
 }
 
-interface StepProps extends Pick<PostProps, "members" | "show"> {
+interface SignerCountProps extends Pick<PostProps, "members" | "show"> {
   readonly kind: "signed" | "stored";
   readonly done: readonly AgentAddress[];
 }
 
 /** A circle for each member, which fills when that member has taken the step. */
-function Step({ kind, done, members, show }: StepProps): ReactNode {
+function SignerCount({ kind, done, members, show }: SignerCountProps): ReactNode {
   const nameOf = ({ party, isOwn }: Signer): string => (isOwn ? show.words.you : show.name(party));
   const title = show.words[`${kind}By`](show.list(members.filter(({ agent }) => done.includes(agent)).map(nameOf)));
   return (
@@ -125,8 +125,8 @@ export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps)
             </span>
           </span>
           <span className="conclave-steps" aria-live="off">
-            <Step kind="signed" done={signed} members={members} show={show} />
-            <Step kind="stored" done={stored} members={members} show={show} />
+            <SignerCount kind="signed" done={signed} members={members} show={show} />
+            <SignerCount kind="stored" done={stored} members={members} show={show} />
           </span>
         </summary>
         {isOpen && <div aria-live="off">{renderDetails?.(row)}</div>}

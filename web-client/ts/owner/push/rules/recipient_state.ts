@@ -52,7 +52,7 @@ export const TARGET_GONE: Problem = {
 };
 
 /** The stored row, as JSON. */
-interface Row extends RecipientKeys {
+interface RecipientRow extends RecipientKeys {
   /** `undefined` while push is disabled. */
   readonly target?: Target | undefined;
   readonly phase: Phase;
@@ -76,9 +76,9 @@ const allowsAnybody = (target: Target | undefined): boolean => target?.kind === 
 
 /** An event that needs no write returns the same object. */
 export class RecipientState {
-  readonly #row: Row;
+  readonly #row: RecipientRow;
 
-  constructor(row: Row) {
+  constructor(row: RecipientRow) {
     this.#row = row;
   }
 
@@ -86,7 +86,7 @@ export class RecipientState {
     return new RecipientState({ ...keys, phase: "absent", round: 0, epoch: 0, firstRound: 0, count: 0, unsure: [] });
   }
 
-  get row(): Row {
+  get row(): RecipientRow {
     return this.#row;
   }
 
@@ -170,7 +170,7 @@ export class RecipientState {
     return this.#row.unsure.filter((topic) => !topics.has(topic));
   }
 
-  #with(change: Partial<Row>): RecipientState {
+  #with(change: Partial<RecipientRow>): RecipientState {
     return new RecipientState({ ...this.#row, ...change });
   }
 }
