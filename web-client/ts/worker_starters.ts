@@ -4,9 +4,10 @@
  */
 import { isInViteCache, moduleAddress } from "./module_address.js";
 
+/** Vite's dev server can move this file into its cache, and leave the worker's script in the installed package. */
 const installedScript = () => new URL("conclave_worker.js", moduleAddress());
 
-// Bundlers look for the literal forms with `import.meta.url`.
+// Bundlers recognise only a literal `new Worker(new URL(…, import.meta.url))`, so the branches cannot share code.
 export const startDedicated = () =>
   isInViteCache()
     ? new Worker(installedScript(), { type: "module", name: "conclave" })

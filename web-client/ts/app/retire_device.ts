@@ -16,8 +16,8 @@ import { SignOut } from "./sign_out.js";
  *   fails with `delivery-pending`, and the device is not retired. A post that has left but is not certified may never be.
  * - A send during the call either leaves too, or fails with `certification-unavailable`.
  * - A retired device still opens. Its `state.connection.isRetired` is set, and a send fails with `device-retired`.
- * - A group keeps the device as a member. A group of three then certifies no more posts. A larger one continues, and a modified
- *   client on the retired device can read it.
+ * - A group keeps the device as a member. It certifies posts only while more than two thirds of its members remain, so a group of
+ *   three ends. A modified client on the retired device can read one that continues.
  * - Retiring another device does not delete its push subscription at the deployment. That device ends it at its next push, but a
  *   modified client can still learn when its conversations get a post.
  * - `serve` may drop the device's messages that it has not handled yet, so wait for the replies first.

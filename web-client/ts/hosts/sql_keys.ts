@@ -1,6 +1,8 @@
 /**
  * SQLite must order a table's rows as IndexedDB does, but it has no keys that are arrays. This encodes keys as bytes that sort like
  * the keys. A number is `01` and 8 bytes, big-endian. A string is `02`, its UTF-8 and `00`.
+ *
+ * One difference remains: UTF-8 sorts the characters above U+FFFF after U+E000 to U+FFFF, and IndexedDB sorts them before.
  */
 import { ConclaveError } from "../rules/errors.js";
 import { isBytes } from "../rules/util/kinds.js";
@@ -17,6 +19,7 @@ const BEYOND = 0xff;
 const UNIT_BYTES_MAX = 3;
 
 const encoder = new TextEncoder();
+/** Keeps a leading U+FEFF. */
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export function encodeKey(key: Key): Uint8Array {

@@ -4,7 +4,7 @@
  */
 import { startTimer } from "../time/timer.js";
 
-/** The reason for leaving a store only until the page resumes, or until a restart. */
+/** The reason for leaving a store for a while: until the page resumes, or until the tab tries again after a fault. */
 export const SUSPENDED = Symbol("the page is suspended");
 
 export class Presence {

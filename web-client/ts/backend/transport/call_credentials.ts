@@ -1,6 +1,9 @@
 /**
  * The deployment can refuse a call because its token or its agent's proof is out of date. This supplies both for each attempt of one
- * unary call, and decides whether new ones are worth another attempt. It allows three attempts at most.
+ * unary call, and decides whether new ones are worth another attempt.
+ *
+ * A *proof* is a short-lived token that the agent signs; see `agent_proof.ts`. Each of the two is renewed once, so there are three
+ * attempts at most.
  */
 import type { ProofSource } from "./agent_proof.js";
 import type { CallerIdentity, CredentialSource } from "./credential.js";
@@ -38,9 +41,11 @@ export class CallCredentials {
       return this.#failures === 1 ? "retry" : new CallFailure(reviewed);
     }
     if (this.#credential.isRenewable && this.#refusedToken === undefined) {
+      // The one renewal is used, even if there was no token.
       this.#refusedToken = token ?? "";
       return "retry";
     }
-    return new CallFailure(this.#credential.review(end, proof !== undefined), failure.routerInstance);
+    const isRegistered = proof !== undefined;
+    return new CallFailure(this.#credential.review(end, isRegistered), failure.routerInstance);
   }
 }

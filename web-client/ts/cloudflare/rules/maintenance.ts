@@ -2,7 +2,7 @@
  * Each wake of an `AgentObject` costs money, and each alarm has limited CPU time. So its two maintenance jobs run seldom, and in time
  * slices. This file decides which slice is due. Does no I/O. Start at `nextSlice`.
  *
- * - The *sweep* finds the envelopes whose webhooks were lost, and renews the subscriptions. It runs daily.
+ * - The *sweep* finds the envelopes whose webhooks were lost, and renews the subscriptions. It runs daily, and in each new `round`.
  * - The *scrub* verifies the whole store. It follows a sweep once a week, so the agent need not wake for it.
  *
  * A `round` is a generation number. It changes when all push subscriptions must be made again, such as after a restore of the backend.
@@ -41,14 +41,14 @@ const sweepDueAt = (state: MaintenanceState, round: number): number =>
 export const maintenanceDueAt = (state: MaintenanceState, round: number): number =>
   Math.max(state.underWay.scrub === undefined ? sweepDueAt(state, round) : 0, state.pausedUntil);
 
-/** A sweep interrupts a scrub, because somebody may be waiting for it. */
+/** A sweep interrupts a scrub, because the sender of a lost webhook's post may be waiting. */
 export function nextSlice(state: MaintenanceState, round: number, now: number): Slice | undefined {
   if (now < maintenanceDueAt(state, round)) return undefined;
   if (now < sweepDueAt(state, round)) return { job: "scrub", after: state.underWay.scrub ?? "" };
   return { job: "sweep", after: (state.round === round && state.underWay.sweep) || "" };
 }
 
-/** Counts a slice as failed before it begins. So one that resets the object also waits for its next attempt. */
+/** Counts a slice as failed before it begins. So one that crashes the object also waits for its next attempt. */
 export const beforeSlice = (state: MaintenanceState, now: number): MaintenanceState => ({
   ...state,
   pausedUntil: now + PAUSE_MS,

@@ -35,7 +35,7 @@ export class Presenter {
     this.#lists = new Intl.ListFormat(locale);
   }
 
-  /** A user chooses her id, and often her name too. */
+  /** A user chooses her id, and often her name too. She must neither pose as "You" nor hide characters in it. */
   name(party: Party): string {
     const name = this.words.party(party);
     return markHidden(name === this.words.you ? party : name);
@@ -59,8 +59,10 @@ export class Presenter {
   }
 
   size(bytes: number): string {
+    // From here on, the kilobytes would be rounded to 1,000.
     const isLarge = bytes >= 999_950;
     const format = { style: "unit", unit: isLarge ? "megabyte" : "kilobyte", maximumFractionDigits: 1 } as const;
+    // A tiny file must not seem empty.
     return Math.max(bytes / (isLarge ? 1e6 : 1e3), 0.1).toLocaleString(this.#locale, format);
   }
 }

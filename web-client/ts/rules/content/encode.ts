@@ -5,11 +5,12 @@
  */
 import { ConclaveError } from "../errors.js";
 
-/** The most bytes of a post's content as canonical JSON. Checked early by those who store a content long before it is posted. */
+/** The most bytes of a post's content as canonical JSON, as in `crates/conversation/src/values/bounds.rs`. */
 export const CONTENT_BYTES_MAX = 32_768;
 
-// The wasm module checks the exact limits. These two only bound the work here, so they refuse nothing that it accepts.
-const VALUES_MAX = 32_768;
+// The wasm module checks the exact limits. These two only bound the work here, so they refuse nothing that it accepts:
+// each value takes at least one byte, and the module allows 64 levels.
+const VALUES_MAX = CONTENT_BYTES_MAX;
 const DEPTH_MAX = 100;
 
 /** From here on, JSON text has an exponent, and no reader takes the number for an exact whole one. */
@@ -19,7 +20,7 @@ const EXPONENT_FROM = 1e21;
 export const LONE_SURROGATE = /\p{Surrogate}/u;
 
 /**
- * The content as JSON text. The wasm module checks the members of each part.
+ * The content as JSON text. The wasm module checks the fields of each part.
  *
  * @throws {@link client!ConclaveError ConclaveError} `content-invalid`. The message names the path, such as `content[0].value.when`.
  */
