@@ -27,7 +27,7 @@ export interface Live<T extends LoadState> {
 
 type Fields = Record<string, unknown>;
 
-/** What `keepUnchanged` has returned in place of an object. A options that gives that object again, such as a cached row, costs no comparison. */
+/** What `keepUnchanged` has returned in place of an object. A read that gives that object again, such as a cached row, costs no comparison. */
 const results = /* @__PURE__ */ new WeakMap<object, object>();
 
 /** The field by which an item of a list is found again after it has moved. */

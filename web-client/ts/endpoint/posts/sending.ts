@@ -47,7 +47,8 @@ export async function sendOnce(
 
 /** A `close` or a sign-out can come between the two calls of `sendOnce`. Their errors would say that nothing was stored. */
 function asPending(cause: unknown): never {
-  if (!hasCode(cause, "closed", "certification-unavailable")) throw cause;
+  const isTurnedAway = hasCode(cause, "certification-unavailable") && cause.retryable;
+  if (!isTurnedAway && !hasCode(cause, "closed")) throw cause;
   throw new ConclaveError("delivery-pending", `the post is stored, but: ${describeError(cause)}`, { cause });
 }
 
