@@ -24,7 +24,7 @@ const idOf = ({ agentId }) => Buffer.from(agentId.slice("agt_".length), "base64u
 const untilRead = (reader, address, text) =>
   until(`"${text}"`, async () => (await conversation(reader, address).load()).rows.some((row) => row.text === text));
 
-/** Opens a user's tab, and sends a post whose upload stays on its way until `release`. */
+/** Opens a user's tab, and sends a post whose upload stays on its way until `release`, which may give the answer. */
 async function uploading(user, to) {
   const begun = Promise.withResolvers();
   const released = Promise.withResolvers();
@@ -32,8 +32,7 @@ async function uploading(user, to) {
     async fetch(url, init) {
       if (init.method !== "PUT") return fetch(url, init);
       begun.resolve();
-      await released.promise;
-      return fetch(url, init);
+      return (await released.promise) ?? fetch(url, init);
     },
   });
   await tab.send(to, "hello");
@@ -63,6 +62,16 @@ for (const [name, leave] of Object.entries({
     await untilRead(reader, upload.tab.address, "the order");
   });
 }
+
+test("a sign-out fails once if the upload that it waits for is refused", async () => {
+  await using reader = await program("refused-reader");
+  await using upload = await uploading("refused", reader.address);
+  const retired = retireDevice(upload.tab);
+  await new Promise(setImmediate);
+  upload.release(new Response(null, { status: 403 }));
+  await assert.rejects(retired, { code: "delivery-pending", message: /was not stored/ });
+  await retireDevice(upload.tab);
+});
 
 test("another tab's upload delays a sign-out, or makes it fail, but does not delay `settled`", async () => {
   await using reader = await program("tabs-reader");

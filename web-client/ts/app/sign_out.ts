@@ -3,6 +3,7 @@
  * then is lost. The sign-out therefore waits here first.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { ConclaveError } from "../rules/errors.js";
 import type { Address, AgentAddress } from "../rules/types.js";
 import { notLeft, withUnsentPosts } from "../rules/unsent.js";
 import { findEnding } from "../conversations/roster.js";
@@ -12,6 +13,12 @@ import type { Directory } from "../users/directory.js";
 
 const WAIT_MS = 10_000;
 const POLL_MS = 50;
+
+/** A retired device could not repeat a send that has failed, so the person must learn of it first. */
+function refuseLoss(cause: ConclaveError | undefined): void {
+  if (cause !== undefined)
+    throw new ConclaveError("delivery-pending", `a post was not stored: ${cause.message}`, { cause, retryable: true });
+}
 
 /** What `retireDevice` waits for before it retires this device. */
 export class SignOut {
@@ -27,12 +34,12 @@ export class SignOut {
    * Calls `retire` when every post of this agent has left, except in conversations that have ended. From then on, every send of every
    * tab is refused, unless `retire` fails.
    *
-   * @throws `delivery-pending` if one of its two waits takes 10 seconds, the error of `retire`, or the signal's reason.
+   * @throws `delivery-pending` if one of its two waits takes 10 seconds or a send fails, the error of `retire`, or the signal's reason.
    */
   async run(retire: () => Promise<void>, signal: AbortSignal | undefined): Promise<void> {
     const { pendingSends } = this.#endpoint;
     // The first wait refuses no send, so a sign-out that fails there has disturbed nothing.
-    await this.#untilLeft((late) => pendingSends.untilEmpty(late), signal);
+    await this.#untilLeft((late) => pendingSends.untilEmpty(late).then(refuseLoss), signal);
     const hold = new AbortController();
     try {
       await this.#untilLeft((late) => pendingSends.stopInAllTabs(hold.signal, late), signal);

@@ -661,7 +661,7 @@ export class Endpoint {
    *
    * @example
    * ```ts
-   * alice.send("agent:bob", "Call me when you land").catch(() => undefined);
+   * await alice.send("agent:bob", "Call me when you land", { until: "stored" });
    * await alice.settled({ signal: AbortSignal.timeout(20_000) }).finally(() => alice.close());
    * // Bob reads the post at his next visit
    * ```

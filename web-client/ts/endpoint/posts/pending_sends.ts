@@ -3,7 +3,7 @@
  * it. So every send is in this list from its first line, and `settled`, `close`, a sign-out and the browser's question before leaving
  * the page all ask here. Start at `prepare`.
  */
-import { hasCode } from "../../rules/errors.js";
+import { ConclaveError, hasCode } from "../../rules/errors.js";
 import type { Address } from "../../rules/types.js";
 import { abortable } from "../../rules/util/abort.js";
 import { Deferred } from "../../rules/util/deferred.js";
@@ -30,6 +30,7 @@ export class PendingSends {
   readonly #sends = new Set<PendingSend>();
   /** Ends the call `announceSends`, while there is one. */
   #announcement: AbortController | undefined;
+  #lastFailure: ConclaveError | undefined;
   readonly #askBeforeLeaving = (event: Event): void => event.preventDefault();
 
   constructor(client: Pick<EndpointClient, "call">, { canSignOut }: { readonly canSignOut: boolean }) {
@@ -59,9 +60,14 @@ export class PendingSends {
     for (const send of this.#sends) if (send.postId === postId) this.#remove(send);
   }
 
-  /** Resolves when every send is stored or has failed, also those that begin meanwhile. Rejects only with the signal's reason. */
-  async untilEmpty(signal: AbortSignal | undefined): Promise<void> {
+  /**
+   * Resolves when every send has ended, also those that begin meanwhile. If one has failed, and not by its own signal, the result is its
+   * error. Rejects only with the signal's reason.
+   */
+  async untilEmpty(signal: AbortSignal | undefined): Promise<ConclaveError | undefined> {
+    const before = this.#lastFailure;
     for (const { ended } of this.#sends) await abortable(ended.promise, signal);
+    return this.#lastFailure === before ? undefined : this.#lastFailure;
   }
 
   /**
@@ -80,6 +86,7 @@ export class PendingSends {
     try {
       return await work();
     } catch (error) {
+      if (this.#sends.has(send) && error instanceof ConclaveError) this.#lastFailure = error;
       send.ended.resolve(error);
       throw error;
     } finally {
@@ -100,9 +107,11 @@ export class PendingSends {
   /** A sign-out in another tab cannot see this list. So the tab that runs the engine has an open call until the list is empty. */
   #announce(): void {
     if (this.#announcement !== undefined) return;
-    this.#announcement = new AbortController();
-    // Expected: that signal's reason, or a failure of the endpoint, which the send gets too.
-    this.#client.call("announceSends", [], this.#announcement.signal).catch(() => undefined);
+    const announcement = (this.#announcement = new AbortController());
+    // Expected: that signal's reason, or a failure of the endpoint, which the send gets too. The next send tries again.
+    this.#client.call("announceSends", [], announcement.signal).catch(() => {
+      if (this.#announcement === announcement) this.#announcement = undefined;
+    });
   }
 
   async #waitForTurn(send: PendingSend, to: Address, signal: AbortSignal | undefined): Promise<void> {
