@@ -93,7 +93,9 @@ class Reader {
 async function fillLists(url, readers, count) {
   const { Endpoint, withContext } = await import("../../../target/client-package/dist/node.js");
   for (let index = 0; index < count; index += 1) {
-    const writer = await Endpoint.open({ url, credential: await loginOf(`writer-${index}`), store: ":memory:" });
+    // A store in memory lasts as long as the process, and each part has another deployment.
+    const place = { store: ":memory:", storageName: crypto.randomUUID() };
+    const writer = await Endpoint.open({ url, credential: await loginOf(`writer-${index}`), ...place });
     const content = withContext(textOf(0), { at: await writer.checkedNow(), after: null });
     await Promise.all(readers.map((reader) => reader.accept(writer.address)));
     await Promise.all(readers.map((reader) => writer.send(reader.address, content)));
