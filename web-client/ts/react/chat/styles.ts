@@ -124,7 +124,10 @@ const FRAME = `
 const POSTS = `
 .conclave-timeline { position: relative; flex: 1 1000 24rem; min-height: 3rem; }
 .conclave-timeline > .conclave-action { position: absolute; bottom: 0.75rem; left: 50%; translate: -50%; border-radius: 2rem; box-shadow: 0 4px 16px -4px #0006; }
-.conclave-scroller { position: absolute; inset: 0; display: flex; flex-direction: column; overflow: hidden auto; overflow-anchor: none; }
+/* Without its own layer, Chromium paints all visible posts again whenever a new one scrolls them. */
+.conclave-scroller {
+  position: absolute; inset: 0; display: flex; flex-direction: column; overflow: hidden auto; overflow-anchor: none; will-change: scroll-position;
+}
 /* A short conversation sits at the bottom, next to the field. */
 .conclave-scroller > div { margin-top: auto; padding: 1rem var(--_inset) 0.5rem; }
 .conclave-scroller > div > :not(ol) { display: flex; width: fit-content; max-width: 26rem; margin: 0 auto 1rem; text-align: center; }
