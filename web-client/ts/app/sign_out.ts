@@ -14,12 +14,6 @@ import type { Directory } from "../users/directory.js";
 const WAIT_MS = 10_000;
 const POLL_MS = 50;
 
-/** A retired device could not repeat a send that has failed, so the person must learn of it first. */
-function refuseLoss(cause: ConclaveError | undefined): void {
-  if (cause !== undefined)
-    throw new ConclaveError("delivery-pending", `a post was not stored: ${cause.message}`, { cause, retryable: true });
-}
-
 /** What `retireDevice` waits for before it retires this device. */
 export class SignOut {
   readonly #endpoint: Endpoint;
@@ -38,11 +32,19 @@ export class SignOut {
    */
   async run(retire: () => Promise<void>, signal: AbortSignal | undefined): Promise<void> {
     const { pendingSends } = this.#endpoint;
+    const earlierFailure = pendingSends.lastFailure;
     // The first wait refuses no send, so a sign-out that fails there has disturbed nothing.
-    await this.#untilLeft((late) => pendingSends.untilEmpty(late).then(refuseLoss), signal);
+    await this.#untilLeft((late) => pendingSends.untilEmpty(late), signal);
     const hold = new AbortController();
     try {
       await this.#untilLeft((late) => pendingSends.stopInAllTabs(hold.signal, late), signal);
+      // A retired device could not repeat a send that has failed, so the person must learn of it first.
+      const cause = pendingSends.lastFailure;
+      if (cause !== undefined && cause !== earlierFailure)
+        throw new ConclaveError("delivery-pending", `a post was not stored: ${cause.message}`, {
+          cause,
+          retryable: true,
+        });
       await retire();
     } catch (thrown) {
       hold.abort();

@@ -42,6 +42,11 @@ export class PendingSends {
     return this.#sends.size === 0;
   }
 
+  /** The error of the last send that failed before it was stored. A refusal, as by a sign-out or an ended conversation, does not count. */
+  get lastFailure(): ConclaveError | undefined {
+    return this.#lastFailure;
+  }
+
   /** Runs a send that has something to await before it calls the engine. `work` must end when its post is stored. */
   prepare<T>(work: (waitForTurn: WaitForTurn) => Promise<T>): Promise<T> {
     if (this.#sends.size >= IN_FLIGHT_MAX) return Promise.reject(tooManyCalls("send"));
@@ -60,14 +65,9 @@ export class PendingSends {
     for (const send of this.#sends) if (send.postId === postId) this.#remove(send);
   }
 
-  /**
-   * Resolves when every send has ended, also those that begin meanwhile. If one has failed, and not by its own signal, the result is its
-   * error. Rejects only with the signal's reason.
-   */
-  async untilEmpty(signal: AbortSignal | undefined): Promise<ConclaveError | undefined> {
-    const before = this.#lastFailure;
+  /** Resolves when every send is stored or has failed, also those that begin meanwhile. Rejects only with the signal's reason. */
+  async untilEmpty(signal: AbortSignal | undefined): Promise<void> {
     for (const { ended } of this.#sends) await abortable(ended.promise, signal);
-    return this.#lastFailure === before ? undefined : this.#lastFailure;
   }
 
   /**
@@ -86,7 +86,8 @@ export class PendingSends {
     try {
       return await work();
     } catch (error) {
-      if (this.#sends.has(send) && error instanceof ConclaveError) this.#lastFailure = error;
+      if (this.#sends.has(send) && error instanceof ConclaveError && error.code !== "certification-unavailable")
+        this.#lastFailure = error;
       send.ended.resolve(error);
       throw error;
     } finally {
