@@ -49,7 +49,7 @@ export class RpcClient {
     return response.promise.finally(() => signal.removeEventListener("abort", abort));
   }
 
-  /** Returns a function that stops watching. After a lost message the watch begins again, as it would at a new owner. */
+  /** Returns a function that stops watching. If a message shows that one was lost, the watch begins again, as it would at a new owner. */
   watch(watcher: Watcher, logLevels: readonly Level[] = []): () => void {
     const { epoch } = this;
     let number: number;

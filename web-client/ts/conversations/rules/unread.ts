@@ -1,6 +1,6 @@
 /**
  * A person can read a post before or after it is certified, and it must count as unread only once. This file decides which posts are
- * unread, and which deliveries a reader has finished. A certified post is unread until its *delivery*, its entry in the inbox, is
+ * unread, and which deliveries a reader has finished. Unless it was read before, a certified post is unread until its *delivery*, its entry in the inbox, is
  * acknowledged. An uncertified, or *announced*, post has no delivery yet, so it is unread until its hash is stored as *seen*. Does no I/O.
  */
 import type { PostEvent } from "../../rules/events.js";

@@ -26,7 +26,7 @@ const DELETED_AT_ONCE = 2_000;
 const layoutKey = (name: string): string => `conclave.database.${name}`;
 
 /**
- * This release has no table whose name begins with `conclave_`. It could neither read such a table, nor erase a user from it.
+ * Only earlier builds made tables whose names begin with `conclave_`. This one can neither read such a table, nor erase a user from it.
  *
  * @throws `pre-reset`
  */
