@@ -186,8 +186,11 @@ test("a page reads 300 unread posts from the inbox with five calls, and marks th
   while (engine.inbox.size < 300) await world.pass(SOON);
   await background.close();
   const page = openPage(engine, authors[0]);
+  const counts = new Set();
+  page.view.subscribe(({ unread }) => counts.add(unread));
   await world.pass(SOON);
   const { verifiedPosts, history, peekPage, acknowledge } = page.taken();
   assert.deepEqual([verifiedPosts, history, peekPage, acknowledge], [50, 1, 5, 300]);
+  assert.equal(counts.size, 2, "the page draws no countdown");
   assert.equal(page.list.get().conversations[0].unread, 0);
 });

@@ -147,7 +147,7 @@ export const MISTAKES = {
   },
   "reading-leaves-the-count": {
     file: "web-client/ts/conversations/unread.ts",
-    right: "if (address !== undefined) this.#changes.report(only(address));",
+    right: "else if (address !== undefined) this.#changes.report(only(address));",
     wrong: "",
     foundBy: "the list agrees with the conversations",
     seed: 1,

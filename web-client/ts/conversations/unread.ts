@@ -45,6 +45,8 @@ export class Unread {
   readonly #seen = new PromiseCache<Address, ReadonlySet<string>>(SEEN_CACHED);
   /** The hashes of each running call of `see`. They count as read in this tab already. */
   readonly #seeing = new Set<readonly string[]>();
+  /** The running call of `#acknowledge` in each conversation. It reports once, because a render for each post would slow it down. */
+  readonly #batches = new Map<Address, { removed: number }>();
   /** Whether the last call of `see` has failed. A page marks what it shows as unread, so showing the next as read early would loop. */
   #hasFailed = false;
   #index: InboxIndex;
@@ -95,7 +97,7 @@ export class Unread {
   }
 
   acknowledge(address: Address, deliveries: readonly Unacknowledged[]): Promise<void> {
-    return this.#writes.run(address, () => this.#acknowledge(deliveries));
+    return this.#writes.run(address, () => this.#acknowledge(address, deliveries));
   }
 
   /** Marks posts as read that may not be certified yet. */
@@ -146,7 +148,7 @@ export class Unread {
         const needed = seen.filter((hash, at) => open.has(hash) || at >= seen.length - SEEN_KEPT);
         return [...new Set([...needed, ...announced])].slice(-SEEN_MAX);
       });
-    await this.#acknowledge(deliveries.filter(isRead));
+    await this.#acknowledge(address, deliveries.filter(isRead));
   }
 
   #seenIn(address: Address): Promise<ReadonlySet<string>> {
@@ -155,24 +157,36 @@ export class Unread {
 
   async #acknowledgeSeen(address: Address): Promise<void> {
     const seen = await this.#seenIn(address);
-    await this.#acknowledge(this.#index.of(address).filter(({ hash }) => seen.has(hash)));
+    await this.#acknowledge(
+      address,
+      this.#index.of(address).filter(({ hash }) => seen.has(hash)),
+    );
   }
 
   /** Those that reach the engine together share a commit. */
-  async #acknowledge(deliveries: readonly Unacknowledged[]): Promise<void> {
+  async #acknowledge(address: Address, deliveries: readonly Unacknowledged[]): Promise<void> {
     if (deliveries.length === 0) return;
     // After missed events the index is empty until it is read again.
     const index = await this.#currentIndex();
-    await inParallel(deliveries.values(), async ({ id }) => {
-      if (!index.has(id)) return;
-      await this.#reader.acknowledge({ acknowledge: () => this.#endpoint.acknowledge(id) });
-      this.#remove(id);
-    });
+    const batch = { removed: 0 };
+    this.#batches.set(address, batch);
+    try {
+      await inParallel(deliveries.values(), async ({ id }) => {
+        if (!index.has(id)) return;
+        await this.#reader.acknowledge({ acknowledge: () => this.#endpoint.acknowledge(id) });
+        this.#remove(id);
+      });
+    } finally {
+      this.#batches.delete(address);
+      if (batch.removed > 0) this.#changes.report(only(address));
+    }
   }
 
   #remove(id: string): void {
     const address = this.#index.remove(id);
-    if (address !== undefined) this.#changes.report(only(address));
+    const batch = address && this.#batches.get(address);
+    if (batch) batch.removed += 1;
+    else if (address !== undefined) this.#changes.report(only(address));
   }
 
   #currentIndex(): Promise<InboxIndex> {
