@@ -107,7 +107,7 @@ class Starter {
 }
 
 test("the guide names the packages that are tested", () => {
-  for (const name of PINNED.filter((name) => !/^@(types|sentry)\//.test(name)))
+  for (const name of PINNED.filter((name) => !name.startsWith("@sentry/")))
     assert.match(source("docs/login.md"), new RegExp(`npm install [\\w -]*${name}`));
 });
 

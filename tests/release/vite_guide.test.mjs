@@ -45,8 +45,6 @@ describe("the guide for an existing app", () => {
     const archive = (await finished(user.shell(`npm pack --silent ${PLUGIN}@${version}`))).trim();
     unpack(user.file(archive), user.file(`node_modules/${PLUGIN}`));
     for (const name in JSON.parse(user.read(`node_modules/${PLUGIN}/package.json`)).dependencies) user.link(name);
-    for (const name of ["@types/react", "@types/react-dom"])
-      fs.symlinkSync(path.join(root, "tests/logins/node_modules", name), user.file(`node_modules/${name}`));
   }
 
   function apply({ file, diff }) {
