@@ -147,7 +147,7 @@ describe("erase-user", () => {
       return answer;
     }
 
-    #command(name, { after = "0" }) {
+    #command(name, { after = "0" } = {}) {
       if (name === "devices") return { devices: this.devices };
       if (name === "suspended") return { names: ["another"] };
       if (name === "erase-user") return { devices: this.devices.splice(0).length };

@@ -147,7 +147,7 @@ export const MISTAKES = {
   },
   "reading-leaves-the-count": {
     file: "web-client/ts/conversations/unread.ts",
-    right: "else if (address !== undefined) this.#changes.report(only(address));",
+    right: "if (batch.removed > 0) this.#changes.report(only(address));",
     wrong: "",
     foundBy: "the list agrees with the conversations",
     seed: 1,
@@ -157,7 +157,7 @@ export const MISTAKES = {
     right: " && !seen.has(hash)",
     wrong: "",
     foundBy: "the list agrees with the conversations",
-    seed: 1,
+    seed: 3,
   },
   "showing-a-post-marks-it-as-read": {
     file: "web-client/ts/conversations/unread.ts",
