@@ -80,7 +80,7 @@ test("a view opens at a post, loads in both directions, and returns to its end w
   assert.equal((await view.load()).unread, 0, "the pages before the shown rows are read too");
 });
 
-test("a post is read once for both its view and its line, and touches no other view or line", async (t) => {
+test("a post reaches its view and its line without a read, and touches no other view or line", async (t) => {
   const cem = await open(t, "cem");
   const busy = await open(t, "busy");
   for (const author of [await open(t, "quiet"), busy]) {
@@ -102,8 +102,7 @@ test("a post is read once for both its view and its line, and touches no other v
     "the post",
     () => busyView.get().rows[2]?.entry && list.get().conversations[0].last.entry?.position === 2,
   );
-  assert.deepEqual([...new Set(cem.reads.map(({ address }) => address))], [busy.address]);
-  assert.deepEqual(positionsRead(cem), [2]);
+  assert.deepEqual(cem.reads, []);
   assert.equal(quietView.get(), quietSnapshot);
   assert.equal(list.get().conversations[1], quietLine);
 });
@@ -132,12 +131,9 @@ test("each post is acknowledged once, although a page marks its rows as read at 
   const posts = 70;
   const eve = await open(t, "eve");
   await fill(await open(t, "fred"), eve, posts);
-  const { inbox } = eve;
+  const { acknowledge } = eve;
   const acknowledged = [];
-  eve.inbox = async function* recordedInbox(options) {
-    for await (const delivery of inbox(options))
-      yield { ...delivery, acknowledge: () => (acknowledged.push(delivery.id), delivery.acknowledge()) };
-  };
+  eve.acknowledge = (id) => (acknowledged.push(id), acknowledge(id));
   const view = conversation(eve, "agent:fred");
   const marks = [];
   t.after(view.subscribe(() => marks.push(view.markRead(), view.markRead())));
