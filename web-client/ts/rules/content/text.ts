@@ -3,16 +3,27 @@
  * a person.
  */
 import type { Content } from "../types.js";
+import { safeFileName } from "./file_name.js";
 import { markedJson, markHidden } from "./hidden.js";
 import { tidyProse } from "./prose.js";
 import { type ContentReading, type FilePart, readContent, readFile } from "./read.js";
 
 /** One part of a post, ready to show. Its hidden characters are marked. */
-export interface ShownPart {
-  /** `data` is JSON, and `file` is a sentence that describes a file. */
-  readonly kind: "text" | "data" | "file";
-  readonly text: string;
-}
+export type ShownPart =
+  | {
+      /** `data` is JSON. */
+      readonly kind: "text" | "data";
+      readonly text: string;
+    }
+  | {
+      readonly kind: "file";
+      /** A sentence that describes the file. */
+      readonly text: string;
+      /** For the download. It holds the file's secret key, and the name as the author wrote it. */
+      readonly file: FilePart;
+      /** The name to show, and to save the file under. */
+      readonly name: string;
+    };
 
 /** Making a formatter takes far longer than using it, and a report formats the time of every post. */
 let dateFormat: Intl.DateTimeFormat | undefined;
@@ -25,8 +36,10 @@ export function timeText(time: string | number): string {
 }
 
 /** The size comes first: a download checks it, and a name could imitate whatever follows it. The key is a secret, and is left out. */
-function fileText({ name, type, size }: FilePart): string {
-  return `Attaches a file of ${size.toLocaleString("en")} bytes, said to be ${type} and named ${markedJson(name)}`;
+function shownFile(file: FilePart): ShownPart {
+  const name = safeFileName(file.name);
+  const text = `Attaches a file of ${file.size.toLocaleString("en")} bytes, said to be ${file.type} and named "${name}"`;
+  return { kind: "file", text, file, name };
 }
 
 /** Returns everything in a post but its context, in the author's order. */
@@ -34,7 +47,7 @@ export function shownParts({ body }: ContentReading): ShownPart[] {
   return body.map((part): ShownPart => {
     if (part.type === "text") return { kind: "text", text: markHidden(tidyProse(part.text)) };
     const file = readFile(part);
-    return file ? { kind: "file", text: fileText(file) } : { kind: "data", text: markedJson(part.value) };
+    return file ? shownFile(file) : { kind: "data", text: markedJson(part.value) };
   });
 }
 
