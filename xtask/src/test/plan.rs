@@ -28,6 +28,8 @@ const MAIN_PATHS: &[&str] = &[
 const WAITING: &[&str] = &[
     "agents/agent_object",
     "agents/commands",
+    "agents/conversation_devices",
+    "agents/conversation_list",
     "agents/conversations",
     "agents/examples",
     "agents/object_delivery",

@@ -1,0 +1,102 @@
+// Tests the list of conversations, and strangers' invitations.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { withContext } from "../../target/client-package/dist/node.js";
+import { conversation, conversations } from "../../target/client-package/dist/app.js";
+import { groupOf, linesOf, viewSuite, watched, watchedList } from "../support/views.mjs";
+
+const { open } = viewSuite();
+
+test("the list is newest first, whatever is marked as read and whatever time a post claims", async () => {
+  const nora = await open("nora");
+  const vera = await open("vera");
+  const tina = await open("tina");
+  const pete = await open("pete");
+  for (const { address } of [vera, tina, pete]) await nora.accept(address);
+  const order = async (endpoint) => (await linesOf(endpoint)).map(({ last }) => last.text);
+  const receive = async (from, content, count) => {
+    const reader = watched(conversation(nora, from.address));
+    await from.send(nora.address, content);
+    await reader.when("the post", ({ rows }) => rows.filter(({ entry }) => entry).length === count);
+    await linesOf(nora);
+    return reader;
+  };
+  await receive(vera, withContext("from the future", { at: vera.now() + 240_000, after: null }), 1);
+  await receive(pete, "plain, unread", 1);
+  await (await receive(tina, "plain, read", 1)).markRead();
+  assert.deepEqual(await order(nora), ["plain, read", "plain, unread", "from the future"]);
+
+  await nora.send(vera.address, "own and plain");
+  await conversation(nora, pete.address).markRead((await conversation(nora, pete.address).load()).rows);
+  const expected = ["own and plain", "plain, read", "plain, unread"];
+  assert.deepEqual(await order(nora), expected);
+  await nora.close();
+  assert.deepEqual(await order(await open("nora")), expected);
+});
+
+test("a stranger's invitation can be previewed, accepted and blocked", async () => {
+  const frank = await open("frank");
+  const grace = await open("grace", { accept: "none" });
+  const list = watchedList(grace);
+  const reader = watched(conversation(grace, "agent:frank"));
+  await conversation(frank, "agent:grace").send("may I?");
+  await list.when("the invitation", ([first]) => first?.isInvitation);
+  const { invitation } = await reader.when("the preview", ({ invitation }) => invitation?.preview);
+  assert.deepEqual(invitation, { from: "agent:frank", isWaiting: true, preview: "may I?" });
+  await reader.accept();
+  assert.equal((await reader.shows("may I? certified")).invitation, undefined);
+  await reader.block();
+  await list.when("an empty list", ({ length }) => length === 0);
+  await reader.when("the block", ({ isBlocked }) => isBlocked);
+  assert.deepEqual((await conversations(grace).load()).blocked, [
+    { address: "agent:frank", sharedAddress: "group:frank,grace", member: "agent:frank" },
+  ]);
+  await reader.accept();
+  await reader.when("the end of the block", ({ isBlocked }) => !isBlocked);
+  await list.when("the line", ({ length }) => length === 1);
+});
+
+test("blocking in a group blocks the stranger who has invited, and nobody else", async () => {
+  const pushy = await open("pushy");
+  const picky = await open("picky", { accept: "none" });
+  await open("third");
+  const group = "group:picky,pushy,third";
+  await assert.rejects(conversation(picky, group).block(), { code: "invalid-address" });
+  await conversation(pushy, group).send("join us");
+  const view = watched(conversation(picky, group));
+  await view.when("the invitation", ({ invitation }) => invitation);
+  await view.block();
+  assert.deepEqual(
+    (await picky.contacts()).map(({ agent, standing }) => [agent, standing]),
+    [["agent:pushy", "blocked"]],
+  );
+  await view.when("the end of the invitation", ({ invitation }) => !invitation);
+});
+
+test("a view says that a stranger's quota is used up, and reads on when it is accepted", async () => {
+  const verbose = await open("verbose");
+  const thrifty = await open("thrifty", { quotaBytes: { stranger: 60_000 } });
+  const reader = watched(conversation(thrifty, "agent:verbose"));
+  for (const letter of "abcd") await conversation(verbose, "agent:thrifty").send(letter.repeat(20_000));
+  await reader.when("the used-up quota", ({ isFull }) => isFull);
+  await reader.accept();
+  await reader.when("all posts", ({ isFull, rows }) => !isFull && rows.filter(({ entry }) => entry).length === 4);
+});
+
+test("an open list shows an invitation that was admitted at once, although no post follows", async () => {
+  const [clerk, ...agents] = await Promise.all(["v", "w", "x", "y", "z"].map((name) => open(`unposted-${name}`)));
+  // No post leaves without the topic's secret, which only the first two members can make. A certificate shows their order.
+  await clerk.send(groupOf(clerk, ...agents), "line up");
+  const [{ actionSigners }] = (await clerk.history(groupOf(clerk, ...agents))).entries;
+  const [first, second, author, reader] = actionSigners.flatMap(({ agent }) =>
+    agents.filter(({ address }) => address === agent),
+  );
+  await reader.settled();
+  await Promise.all([first.close(), second.close()]);
+  const list = watchedList(reader);
+  await list.when("the first group", (lines) => lines.length === 1);
+  await author.send(groupOf(...agents), "hello", { until: "stored" });
+  const [{ isInvitation, last }] = await list.when("the invitation", (lines) => lines.length === 2);
+  assert.deepEqual([isInvitation, last], [true, undefined]);
+});
