@@ -99,7 +99,7 @@ describe("messages between tabs", () => {
       { protocol: PROTOCOL, values: currentValuesVersion(), operations: Object.keys(OPERATIONS).sort() },
       {
         // Raise `PROTOCOL` with any change below.
-        protocol: 12,
+        protocol: 13,
         values: 5,
         operations:
           `acknowledge admitAddress agents announceSends arrivals card checkRegistryKey choose choosePush clearStatistics clockOffset
