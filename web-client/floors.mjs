@@ -14,8 +14,11 @@ const NAMED_BY_THE_MODULE = fs
   .flatMap((file) => [...fs.readFileSync(file, "utf8").matchAll(/import\('\.\/([\w/]+)\.js'\)/g)])
   .map(([, name]) => `${TS}${name}\\.ts$`);
 
-/** The one library that a rule imports. The package has it only in the script of that rule. */
-const BIDI_LIBRARY = "node_modules/bidi-js/";
+/** The libraries that rules import, each with its rule. The package has a library only in the script of that rule. */
+const RULES_LIBRARIES = {
+  "node_modules/bidi-js/": "rules/content/bidi.ts",
+  "node_modules/@noble/hashes/": "rules/display/digest.ts",
+};
 
 /** The folders that an app downloads with `Endpoint`. */
 const CORE = ["rules", "time", "backend", "wasm", "hosts", "deployment", "owner", "tabs", "endpoint"];
@@ -39,7 +42,7 @@ export default {
       comment: "A rule does no I/O. Pass it the facts that it needs.",
       severity: "error",
       from: { path: "/rules/" },
-      to: { pathNot: ["/rules/", BIDI_LIBRARY] },
+      to: { pathNot: ["/rules/", ...Object.keys(RULES_LIBRARIES)] },
     },
     {
       name: "one-module-imports-protobuf",
@@ -49,13 +52,13 @@ export default {
       from: { path: TS, pathNot: `${TS}backend/transport/(protobuf\\.ts$|generated/)` },
       to: { path: ["@bufbuild/", `${TS}backend/transport/generated/`] },
     },
-    {
-      name: "one-module-imports-bidi",
-      comment: "Use rules/content/bidi.ts.",
-      severity: "error",
-      from: { path: TS, pathNot: `${TS}rules/content/bidi\\.ts$` },
-      to: { path: BIDI_LIBRARY },
-    },
+    ...Object.entries(RULES_LIBRARIES).map(([library, rule]) => ({
+      name: "one-module-imports-a-library",
+      comment: `Use ${rule}.`,
+      severity: /** @type {const} */ ("error"),
+      from: { path: TS, pathNot: `${TS}${rule}$` },
+      to: { path: library },
+    })),
     ...FLOORS.map((floor, index) => ({
       name: "only-from-lower-floors",
       comment: "Move what both folders need into the lower one.",

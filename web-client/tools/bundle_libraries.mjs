@@ -1,4 +1,4 @@
-// A step of the client's build: puts `@bufbuild/protobuf` with the generated code, and `bidi-js`, each into the one script that imports it.
+// A step of the client's build: puts `@bufbuild/protobuf` with the generated code, `bidi-js` and `@noble/hashes` each into the one script that imports it.
 //
 //     node web-client/tools/bundle_libraries.mjs DIST
 //
@@ -35,7 +35,9 @@ const pureEnums = editing(/\/descriptor_pb\.js$/, (text) =>
 );
 
 await build({
-  entryPoints: ["backend/transport/protobuf.js", "rules/content/bidi.js"].map((script) => path.join(dist, script)),
+  entryPoints: ["backend/transport/protobuf.js", "rules/content/bidi.js", "rules/display/digest.js"].map((script) =>
+    path.join(dist, script),
+  ),
   outdir: dist,
   outbase: dist,
   allowOverwrite: true,

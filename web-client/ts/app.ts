@@ -32,3 +32,5 @@ export type { LoadState } from "./conversations/rules/load_state.js";
 export type { Party } from "./rules/types.js";
 export type { Device } from "./rules/users/device_list.js";
 export type { DeviceCheck, JudgedPost, Judgement } from "./users/rules/judgement.js";
+export type { ShownPart } from "./rules/content/text.js";
+export type { Disguise, PostDisplay, PostMark, Quotation } from "./rules/display/types.js";

@@ -28,6 +28,7 @@ export { FILE_BYTES_MAX } from "./rules/content/fields.js";
 export { safeFileName } from "./rules/content/file_name.js";
 export { markedJson, markHidden } from "./rules/content/hidden.js";
 export {
+  type AnnouncedPosts,
   type ContentReading,
   type FilePart,
   type PostContext,

@@ -119,8 +119,9 @@ function protobufSection() {
   return section(["@bufbuild/protobuf"], headers.join("\n"));
 }
 
-const bidiSection = () =>
-  section(["bidi-js"], fs.readFileSync(path.join(ROOT, "node_modules/bidi-js/LICENSE.txt"), "utf8"));
+/** @param {string} name @param {string} licence */
+const packageSection = (name, licence) =>
+  section([name], fs.readFileSync(path.join(ROOT, "node_modules", name, licence), "utf8"));
 
 /** @param {string[]} names @param {string} text */
 function section(names, text) {
@@ -133,7 +134,10 @@ if (process.argv[1] === import.meta.filename) {
   execFileSync("cargo", ["fetch", "--locked"], { cwd: ROOT, stdio: "inherit" });
   for (const program of PROGRAMS) {
     const heading = `${program.title} contains the software below. Each licence follows the names that it covers.\n`;
-    const scripts = program.folder === "web-client" ? [protobufSection(), bidiSection()] : [];
+    const scripts =
+      program.folder === "web-client"
+        ? [protobufSection(), packageSection("bidi-js", "LICENSE.txt"), packageSection("@noble/hashes", "LICENSE")]
+        : [];
     const sections = [heading, ...scripts, standardLibrarySection(), ...crateSections(program)];
     fs.writeFileSync(path.join(ROOT, noticesFile(program)), sections.join("\n"));
   }

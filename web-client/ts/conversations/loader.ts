@@ -1,15 +1,15 @@
 /**
  * An open conversation and its line in the list of conversations must agree. So both use this class to gather the facts about it: its
- * posts, its members and what is unread. From these, `rowsOf` makes the *rows*, the posts as a page shows them.
+ * posts, its members and what is unread. From these, `rowOf` makes the *rows*, the posts as a page shows them.
  */
 import type { PostEvent } from "../rules/events.js";
-import type { Address } from "../rules/types.js";
+import type { Address, HistoryEntry } from "../rules/types.js";
 import { commonPrefixLength } from "../rules/util/common_prefix.js";
 import type { HistoryChange } from "./changes.js";
 import { PageCache } from "./page_cache.js";
 import { endingOf, type MemberFacts } from "./rules/membership.js";
 import { RowCache } from "./rules/row_cache.js";
-import { inOrder, type ShownPost, uncertifiedIn } from "./rules/rows.js";
+import { inOrder, needsEarlierPosts, type RowFacts, type ShownPost, uncertifiedIn } from "./rules/rows.js";
 import type { Row } from "./rules/types.js";
 import { readable, unreadOf } from "./rules/unread.js";
 import type { Move } from "./rules/window.js";
@@ -23,6 +23,8 @@ const SPARE_ARRIVALS = 64;
 /** A conversation at one moment. */
 export interface LoadedConversation {
   readonly rows: readonly Row[];
+  /** The posts right above the rows, as far as they were read to check or quote what a row names. */
+  readonly earlier: readonly HistoryEntry[];
   readonly hasOlder: boolean;
   readonly hasNewer: boolean;
   /** How many posts are certified. */
@@ -50,10 +52,11 @@ export class ConversationLoader {
   /** The source of the last read, and the posts whose times it has looked up. */
   #last: { readonly source: Source; readonly posts: readonly ShownPost[] } | undefined;
 
-  constructor(services: Services, address: Address, pageSize: number) {
+  /** It reads at most `earlierMax` posts above its window. */
+  constructor(services: Services, address: Address, pageSize: number, earlierMax = 0) {
     this.#services = services;
     this.#address = address;
-    this.#pages = new PageCache(address, pageSize);
+    this.#pages = new PageCache(address, pageSize, earlierMax);
   }
 
   /** Pass it every change of this conversation, or `unknown` after a time in which you have not. */
@@ -79,8 +82,9 @@ export class ConversationLoader {
     const { entries, total, window } = await this.#pages.read(source, move, listed);
     const hasNewer = window.end < total;
     const members = await people.membersOf(address);
+    const all = inOrder(entries, hasNewer ? [] : uncertified);
     // A device may be accepted during this read. Its rows and their unread count must appear in the same snapshot.
-    const posts = readable(inOrder(entries, hasNewer ? [] : uncertified), members);
+    const posts = readable(all, members);
     const checks = await source.check(address, posts);
     // A post of the preview is not stored yet, so its time comes later.
     const stored = preview.length === 0 ? posts : posts.filter((post) => !preview.some((unread) => unread === post));
@@ -90,8 +94,11 @@ export class ConversationLoader {
     const deliveries = total === 0 ? [] : readable(marks.deliveries, members);
     const unread = unreadOf({ ...marks, deliveries }, uncertified, members, endpoint);
     const ending = endingOf(members, endpoint.address, total)?.message;
+    const bounds = { start: window.start, belowGap: preview.find((post) => all.includes(post)) };
+    const facts = { viewer: endpoint, members, ending, checks, unread, arrivals: this.#arrivals, ...bounds };
     return {
-      rows: this.#rows.rowsOf(posts, { viewer: endpoint, members, ending, checks, unread, arrivals: this.#arrivals }),
+      rows: await this.#rowsOf(source, all, facts),
+      earlier: this.#pages.earlier,
       hasOlder: window.start > 0,
       hasNewer,
       total,
@@ -103,6 +110,15 @@ export class ConversationLoader {
       unread: unread.size,
       deliveries,
     };
+  }
+
+  /** Reads further back until the rows have the posts that they name. */
+  async #rowsOf(source: Source, posts: readonly ShownPost[], facts: RowFacts): Promise<readonly Row[]> {
+    for (;;) {
+      const rows = this.#rows.rowsOf([...this.#pages.earlier, ...posts], facts);
+      if (!this.#pages.canReadEarlier || !needsEarlierPosts(rows, facts.belowGap !== undefined)) return rows;
+      await this.#pages.readEarlier(source);
+    }
   }
 
   /** A time that finds no room is read when it is needed. */

@@ -36,3 +36,20 @@ test("the event after a gap brings the missed post and the missed signature, als
   await assert.rejects(signers(), /no room/);
   assert.equal(await signers(), "33433334");
 });
+
+test("the posts above the window are read in growing steps up to a limit, and dropped when it moves", async () => {
+  const stored = Array.from({ length: 100 }, (_, position) => ({ position }));
+  const history = async (_, after, limit) => ({ entries: stored.slice(after, after + limit), total: stored.length });
+  const source = { history, end: history };
+  const cache = new PageCache("agent:bob", 10, 20);
+  await cache.read(source, "stay", stored.length);
+  for (const start of [82, 74, 70]) {
+    assert.ok(cache.canReadEarlier);
+    await cache.readEarlier(source);
+    await cache.read(source, "stay", 0);
+    assert.deepEqual(cache.earlier, stored.slice(start, 90));
+  }
+  assert.ok(!cache.canReadEarlier);
+  await cache.read(source, "older", 0);
+  assert.deepEqual(cache.earlier, []);
+});

@@ -20,6 +20,9 @@ const PAGES_BEHIND_MAX = 10;
 /** So many of a history's last posts still take signatures: the engine's `RETAINED_ACTIONS_MAX`. */
 const UNSETTLED_POSTS = 4;
 
+/** The first read above a window takes this many posts, and each further one doubles what is there. */
+const EARLIER_POSTS_MIN = 8;
+
 /** The loaded part of a history. */
 export interface Page extends Excerpt {
   readonly window: Window;
@@ -51,16 +54,40 @@ function updated(before: Excerpt, updates: Iterable<HistoryEntry>): Excerpt | un
   return { entries, total };
 }
 
+const NONE_EARLIER = { entries: [], asked: 0 };
+
 export class PageCache {
   readonly #address: Address;
   readonly #pageSize: number;
+  readonly #earlierMax: number;
   #page: Page | undefined;
+  /** The posts right above the window, and how many were asked for. */
+  #earlier: { readonly entries: readonly HistoryEntry[]; readonly asked: number } = NONE_EARLIER;
   /** The posts that events have brought since the last read began, by their positions; `undefined` if some may be missing. */
   #updates: Map<number, HistoryEntry> | undefined;
 
-  constructor(address: Address, pageSize: number) {
+  constructor(address: Address, pageSize: number, earlierMax = 0) {
     this.#address = address;
     this.#pageSize = pageSize;
+    this.#earlierMax = earlierMax;
+  }
+
+  /** The posts that `readEarlier` has read since the window's start last moved. */
+  get earlier(): readonly HistoryEntry[] {
+    return this.#earlier.entries;
+  }
+
+  get canReadEarlier(): boolean {
+    return this.#earlier.asked < Math.min(this.#earlierMax, this.#page?.window.start ?? 0);
+  }
+
+  /** Reads more of the posts above the window. */
+  async readEarlier(source: Source): Promise<void> {
+    const start = this.#page?.window.start ?? 0;
+    const before = this.#earlier;
+    const asked = Math.min(Math.max(2 * before.asked, EARLIER_POSTS_MIN), this.#earlierMax, start);
+    const added = await this.#readRange(source, start - asked, start - before.asked);
+    this.#earlier = { entries: [...added, ...before.entries], asked };
   }
 
   /** Takes a new or changed post for the next read. */
@@ -79,8 +106,10 @@ export class PageCache {
     const known = this.#page && this.#updates && updated(this.#page, this.#updates.values());
     this.#updates = new Map();
     try {
-      this.#page = await this.#move(source, move, known ?? (await this.#readEnd(source, move, listed)));
-      return this.#page;
+      const page = await this.#move(source, move, known ?? (await this.#readEnd(source, move, listed)));
+      if (page.window.start !== this.#page?.window.start) this.#earlier = NONE_EARLIER;
+      this.#page = page;
+      return page;
     } catch (thrown) {
       this.invalidate();
       throw thrown;

@@ -1,18 +1,18 @@
 /**
  * A "yes" is evidence only if it says what its author had seen. So this file adds a *context* to what a person sends: the time, and the
- * last post that she was shown. It then writes the post to the engine's outbox, which survives a crash.
+ * posts that she was shown. It then writes the post to the engine's outbox, which survives a crash.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { withContext } from "../rules/content/context.js";
 import { parseContent } from "../rules/content/parse.js";
 import { readContext } from "../rules/content/read.js";
 import { ConclaveError, invalidOptions } from "../rules/errors.js";
-import type { Address, Content, SentPost } from "../rules/types.js";
+import type { Address, Content, HistoryEntry, SentPost } from "../rules/types.js";
 import { abortable } from "../rules/util/abort.js";
 import { isBlob } from "../rules/util/kinds.js";
 import { optionCheck } from "../rules/util/options.js";
 import type { Roster } from "./roster.js";
-import { afterOf } from "./rules/rows.js";
+import { contextOfShown } from "./rules/shown.js";
 import type { Row } from "./rules/types.js";
 import type { ConversationSendOptions } from "./types.js";
 
@@ -39,11 +39,13 @@ interface Sender {
   readonly roster: Roster;
   /** The rows that count as shown, unless the options have others. */
   readonly lastShown: readonly Row[];
+  /** See `LoadedConversation.earlier`. */
+  readonly earlier: readonly HistoryEntry[] | undefined;
 }
 
 /** See `ConversationActions.send`. */
 export function sendPost(
-  { endpoint, address, roster, lastShown }: Sender,
+  { endpoint, address, roster, lastShown, earlier }: Sender,
   content: string | Content,
   options: ConversationSendOptions,
 ): Promise<SentPost> {
@@ -54,7 +56,7 @@ export function sendPost(
     if (!Array.isArray(shown)) throw invalidOptions("`shown` is a list of rows");
     const files = Array.from(options.files ?? []);
     const body = [...bodyOf(content, files.length > 0)];
-    const after = afterOf(shown, endpoint.address);
+    const seen = contextOfShown(shown, endpoint.address, earlier);
     // Only this post waits for its files. Without files nothing is awaited, so posts keep the order of their calls.
     if (files.length > 0) {
       await abortable(roster.checkPosting(), signal);
@@ -64,7 +66,7 @@ export function sendPost(
     await abortable(roster.checkPosting(), signal);
     const at = await endpoint.checkedNow();
     signal?.throwIfAborted();
-    const post = withContext(body, { at, after, ...(replyTo && { replyTo: replyTo.hash }) });
+    const post = withContext(body, { at, ...seen, ...(replyTo && { replyTo: replyTo.hash }) });
     // Without the signal: if the call rejected and the post were still stored, the person would send it twice.
     return endpoint.send(address, post, { until: "stored" });
   });

@@ -27,7 +27,7 @@ export interface ConversationsOptions {
 /** What a person can do in a conversation. The functions need no `this`. */
 export interface ConversationActions {
   /**
-   * Sends a post, with its time and the last post that its author was shown. Resolves when the post is stored. From then on it is sent
+   * Sends a post, with its time and the posts that its author was shown. Resolves when the post is stored. From then on it is sent
    * once, also after a crash. That needs no network, **except for a conversation's first post**.
    *
    * Let the view load first. Until then no row counts as shown, and an export marks the post as written before the earlier ones.

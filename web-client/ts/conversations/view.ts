@@ -26,6 +26,9 @@ import type { ConversationSendOptions, ConversationView } from "./types.js";
 /** `scan` reads this many pages at once. */
 const SCAN_PAGES = 10;
 
+/** How many posts above its rows a view reads, to check and quote those that the rows name. */
+const EARLIER_POSTS_MAX = 512;
+
 /** @internal */
 export class View implements ConversationView {
   readonly address: Address;
@@ -57,7 +60,7 @@ export class View implements ConversationView {
     this.sharedAddress = sharedAddress;
     this.#written = written;
     this.#services = services;
-    this.#loader = new ConversationLoader(services, address, endpoint.limits.rowsPerPage);
+    this.#loader = new ConversationLoader(services, address, endpoint.limits.rowsPerPage, EARLIER_POSTS_MAX);
     this.#roster = new Roster(services, written);
     this.#live = new LiveValue(endpoint, {
       initial: LOADING,
@@ -92,7 +95,13 @@ export class View implements ConversationView {
 
   async send(content: string | Content, options: ConversationSendOptions = {}): Promise<SentPost> {
     const { endpoint } = this.#services;
-    const sender = { endpoint, address: this.address, roster: this.#roster, lastShown: this.#shown };
+    const sender = {
+      endpoint,
+      address: this.address,
+      roster: this.#roster,
+      lastShown: this.#shown,
+      earlier: this.#loaded?.earlier,
+    };
     const post = await sendPost(sender, content, options);
     if (this.#loaded?.hasNewer) await this.#load("newest");
     return post;
@@ -128,6 +137,7 @@ export class View implements ConversationView {
       this.#services,
       this.address,
       SCAN_PAGES * this.#services.endpoint.limits.rowsPerPage,
+      EARLIER_POSTS_MAX,
     );
     const source = await this.#services.sources.complete();
     for (let move: Move = "newest"; ; move = "previous") {
@@ -174,7 +184,7 @@ export class View implements ConversationView {
     const named = parseKey(key);
     if (named === undefined) throw new ConclaveError("not-found", "this is not the `key` of a row");
     const { position } = await endpoint.proof(this.address, named.postId, { author: named.author });
-    return { at: named.position ?? position };
+    return { at: position };
   }
 
   async #load(move?: Move): Promise<ConversationSnapshot> {

@@ -1,21 +1,24 @@
 /**
- * The certified order is not always the order in which people wrote. This file formats the posts of an exported history for its report, and
- * adds a warning, or *mark*, to each that could be misread. An example is a "yes" that was written before the post above it. Start at
- * `reportMessages`.
+ * This file puts the posts of an exported history into the words of its report. `displayOf` decides what each shows, with a warning, or
+ * *mark*, for each way in which it could be misread. Start at `reportMessages`.
  *
- * The checks use each post's *context*: the time and the last seen post that its author claims. Nobody verifies that claim. So a
- * mark never blames one member on another's word, and never says that an author saw a post.
+ * What an author was shown is only her own claim. So a mark never blames one member on another's word, and never says as a fact that an
+ * author saw a post.
  */
-import { type ContentReading, readContent } from "../rules/content/read.js";
-import { type ShownPart, shownParts, timeText } from "../rules/content/text.js";
-import type { HistoryEntry } from "../rules/types.js";
+import { type ShownPart, timeText } from "../rules/content/text.js";
+import { type AuthorState, displayOf, readingOf } from "../rules/display/display.js";
+import { followedBy } from "../rules/display/order.js";
+import { Transcript } from "../rules/display/transcript.js";
+import type { Disguise, PostMark, Quotation } from "../rules/display/types.js";
+import type { AgentAddress, HistoryEntry, Post } from "../rules/types.js";
 import type { ExportVerification } from "./verify.js";
 import { type DatedPost, dateMarks } from "./dates.js";
-import { disguisesOf } from "./disguises.js";
 import { namesText } from "./names.js";
 
 /** A reason why a message could be misread. */
 export interface Mark {
+  /** As in a row of a view. Only a report can find a contradicted `date`. */
+  readonly kind: PostMark["kind"] | "date";
   /** The finding that it weakens. */
   readonly topic: "order" | "dates" | "wording";
   /** Whole sentences, which quote nothing from the post. */
@@ -26,8 +29,12 @@ export interface Mark {
 export interface ReportedMessage {
   /** Counts from 1. */
   readonly number: number;
+  /** The `hash` of the post. */
+  readonly hash: string;
   /** The author's name, or the user of a device. */
   readonly author: string;
+  /** Whether the author was a retired or suspended device when the server dated the file. */
+  readonly isRetired: boolean;
   /** A sentence with the time that the author claims; `undefined` for a post without a context. */
   readonly written: string | undefined;
   /** The earlier message that this one answers: a line that names it, and its words. */
@@ -38,125 +45,90 @@ export interface ReportedMessage {
   readonly signers: string;
 }
 
-/** A message that is quoted above its reply is shortened to this many characters. */
-const QUOTE_LENGTH_MAX = 400;
+/** Each text continues a sentence that ends in "has". */
+const DISGUISE_TEXTS: Readonly<Record<Disguise, string>> = {
+  "hidden-text": "hidden characters, shown here between ⟨ and ⟩. Other programs may have shown it differently.",
+  "file-name": "a file whose name hides its ending, or would be saved differently.",
+  "look-alike": "letters that look like others. A program may have read another word than you do.",
+  "swapped-numbers":
+    "numbers beside right-to-left characters. A screen can show them in another order than a program reads them.",
+  "wide-gap": "a wide gap between its parts. Other programs may have hidden what follows it.",
+  "foreign-part":
+    "a part for Conclave's programs that is old, new or invalid. Other programs may have shown it differently.",
+  "false-file": "text that only looks like a file. To a program it is none.",
+};
 
-/** A post, with what the rules need to know about its neighbours. Positions count from 0, and -1 is before the first post. */
-interface IndexedPost extends ContentReading {
-  readonly post: HistoryEntry;
-  /** The author, as the report names it. */
-  readonly name: string;
-  /** The position of the same author's previous post. */
-  readonly previousOwn: number;
-  /** The posts of this author that stand in a row with this one. */
-  readonly row: { readonly first: number; last: number };
-}
-
-/** The posts of a file, in order. */
-class Sequence {
-  readonly #posts: IndexedPost[] = [];
-  readonly #byHash = new Map<string, IndexedPost>();
-  readonly #lastOf = new Map<string, number>();
-
-  /** Adds the next post. */
-  add(post: HistoryEntry, name: string): IndexedPost {
-    const { position, author, hash } = post;
-    const before = this.#posts.at(-1);
-    const row = before?.post.author === author ? before.row : { first: position, last: position };
-    row.last = position;
-    const previousOwn = this.#lastOf.get(author) ?? -1;
-    const indexed = { ...readContent(post.content), post, name, previousOwn, row };
-    this.#posts.push(indexed);
-    this.#lastOf.set(author, position);
-    // An author can have one post certified twice. The first is the one that others may have answered.
-    if (!this.#byHash.has(hash)) this.#byHash.set(hash, indexed);
-    return indexed;
-  }
-
-  /** The post with this hash, among those added so far. No post can contain its own hash. */
-  named(hash: string | null | undefined): IndexedPost | undefined {
-    return this.#byHash.get(hash ?? "");
-  }
-
-  at(position: number): IndexedPost | undefined {
-    return this.#posts[position];
-  }
-
-  /** The positions of the first and the last post of other members between the position `after` and a post. */
-  othersBetween(after: number, { post, row }: IndexedPost): readonly [first: number, last: number] | undefined {
-    const next = this.#posts[after + 1];
-    const last = row.first - 1;
-    if (next === undefined || last <= after) return undefined;
-    return [next.post.author === post.author ? next.row.last + 1 : after + 1, last];
+function markText(mark: PostMark, author: string, number: number): string {
+  switch (mark.kind) {
+    case "other-posts":
+      return `${author} was shown other messages than those before it in this file. That is ${author}'s own word.`;
+    case "missing":
+      return `${author} says that it followed a message which is not before it in this file. The ones before it may also differ from what ${author} was shown.`;
+    case "crossed": {
+      const more =
+        mark.last === mark.first ? "" : ` So it is also older than some of the others' messages up to ${mark.last}.`;
+      return `Written before message ${mark.first}.${more} That is ${author}'s own word.`;
+    }
+    case "overtaking":
+      return `Written after message ${mark.first}, which is not before it in this file. That is ${author}'s own word.`;
+    case "unchecked":
+      return `This check cannot tell whether ${author} was shown the messages before it.`;
+    case "no-context":
+      return `May have been written before message ${number - 1}, as a reply to message ${mark.meant}. It does not say which.`;
+    case "stray-reply":
+      return "Answers a message which is not before it in this file.";
+    case "disguise":
+      return `Has ${DISGUISE_TEXTS[mark.disguise]}`;
   }
 }
 
-/** Marks a post that another member's post may have overtaken. */
-function overtaking(indexed: IndexedPost, earlier: Sequence): string | undefined {
-  const { context, post, previousOwn } = indexed;
-  if (context === undefined) {
-    // A post that is slipped in before a reply leaves two of its author's posts where the reader expects one.
-    const before = earlier.at(post.position - 1);
-    if (before === undefined || before.post.author === post.author) return undefined;
-    const meant = before.previousOwn;
-    if (meant <= previousOwn) return undefined;
-    return `May have been written before message ${post.position}, as a reply to message ${meant + 1}. It does not say which.`;
-  }
-  const shown = earlier.named(context.after);
-  if (context.after !== null && shown === undefined)
-    return `${indexed.name} says that it followed a message which is not before it in this file.`;
-  const [first, last] = earlier.othersBetween(shown?.post.position ?? -1, indexed) ?? [];
-  if (first === undefined || last === undefined) return undefined;
-  const more = last > first ? ` So it is also older than the others' messages up to ${last + 1}.` : "";
-  return `Written before message ${first + 1}.${more} That is ${indexed.name}'s own word.`;
+function quote({ number, text, isShortened }: Quotation, author: string): ReportedMessage["repliesTo"] {
+  const warning = isShortened ? ". It is shortened here, so read all of it" : "";
+  return { title: `In reply to message ${number}, from ${author}${warning}`, text };
 }
 
-/** Quotes a message above its reply. */
-function quote({ number, author, parts }: ReportedMessage): ReportedMessage["repliesTo"] {
-  const characters = [...parts.map(({ text }) => text).join("\n")];
-  const warning = characters.length > QUOTE_LENGTH_MAX ? ". It is shortened here, so read all of it" : "";
-  return {
-    title: `In reply to message ${number}, from ${author}${warning}`,
-    text: characters.slice(0, QUOTE_LENGTH_MAX).join("") + (warning && "…"),
-  };
+function datedOf(post: HistoryEntry, transcript: Transcript): DatedPost {
+  const { context } = readingOf(post.content);
+  return { post, context, follows: context ? followedBy(transcript, post.position, context) : [] };
 }
 
-/** Returns the verified posts of a file, with their marks. */
+/** Returns the verified posts of a file, with their marks. A file's positions count from 0, also in an excerpt. */
 export function reportMessages(result: ExportVerification): ReportedMessage[] {
-  const sequence = new Sequence();
-  const messages: ReportedMessage[] = [];
-  const dated: DatedPost[] = [];
-  for (const post of result.posts) {
-    const indexed = sequence.add(post, namesText([{ agent: post.author }], result.members));
-    const { context } = indexed;
-    const marksOf = (topic: Mark["topic"], ...texts: (string | false | undefined)[]): Mark[] =>
-      texts.flatMap((text) => (text ? [{ topic, text }] : []));
-    const target = sequence.named(context?.replyTo);
-    const quoted = target && messages[target.post.position];
-    const isStray = context?.replyTo !== undefined && target === undefined;
-    const follows = [sequence.named(context?.after), target].flatMap((named) => named?.post.position ?? []);
-    dated.push({ post, context, follows });
-    messages.push({
-      number: post.position + 1,
-      author: indexed.name,
-      written: context && `Its author dates it ${timeText(context.at)}, which is not proven.`,
-      repliesTo: quoted && quote(quoted),
-      parts: shownParts(indexed),
-      marks: [
-        ...marksOf(
-          "order",
-          overtaking(indexed, sequence),
-          isStray && "Answers a message which is not before it in this file.",
-        ),
-        ...marksOf("wording", ...disguisesOf(post.content, indexed)),
-      ],
-      signers: `Signed by ${namesText(post.actionSigners, result.members)}. Stored by ${namesText(post.durabilitySigners, result.members)}.`,
-    });
-  }
-  // A later post can contradict an earlier one's date.
-  const dates = dateMarks(dated, result);
-  return messages.map((message) => {
-    const text = dates.get(message.number - 1);
-    return text === undefined ? message : { ...message, marks: [...message.marks, { topic: "dates", text }] };
+  const { posts, members } = result;
+  const transcript = new Transcript().update(posts);
+  const nameOf = (agent: AgentAddress): string => namesText([{ agent }], members);
+  const retired = (result.verified ? result.states : []).filter(
+    ({ state }) => state === "retired" || state === "suspended",
+  );
+  const stateOf = ({ author }: Post): AuthorState =>
+    retired.some(({ agent }) => agent === author) ? "retired" : "active";
+  const dates = dateMarks(
+    posts.map((post) => datedOf(post, transcript)),
+    result,
+  );
+  return posts.map((post, index) => {
+    const { parts, at, quotation, isRetired, ...display } = displayOf(transcript, index, stateOf);
+    const number = post.position + 1;
+    const author = nameOf(post.author);
+    const marks = display.marks.map(
+      (mark): Mark => ({
+        kind: mark.kind,
+        topic: mark.kind === "disguise" ? "wording" : "order",
+        text: markText(mark, author, number),
+      }),
+    );
+    const date = dates.get(post.position);
+    if (date !== undefined) marks.push({ kind: "date", topic: "dates", text: date });
+    return {
+      number,
+      hash: post.hash,
+      author,
+      isRetired,
+      written: at === undefined ? undefined : `Its author dates it ${timeText(at)}, which is not proven.`,
+      repliesTo: typeof quotation === "object" ? quote(quotation, nameOf(quotation.author)) : undefined,
+      parts,
+      marks,
+      signers: `Signed by ${namesText(post.actionSigners, members)}. Stored by ${namesText(post.durabilitySigners, members)}.`,
+    };
   });
 }

@@ -4,7 +4,7 @@
  */
 import type { ExportProblem, ExportVerification, VerifiedExport } from "./verify.js";
 import { scopeText } from "./devices.js";
-import { isTidied } from "./disguises.js";
+import { isTidied } from "../rules/display/disguises.js";
 import { type FileMatching, type ReportedFile, withoutFiles } from "./files.js";
 import type { Finding } from "./finding.js";
 import { findingsOf } from "./findings.js";

@@ -4,10 +4,10 @@
  *
  * The engine reports a stall only after half a minute, and a visit can be shorter. So the age of the uncertified posts counts too.
  */
+import { readingOf } from "../../rules/display/display.js";
 import type { PostEvent } from "../../rules/events.js";
 import type { AgentAddress } from "../../rules/types.js";
 import type { MemberFacts } from "./membership.js";
-import { wordsOf } from "./rows.js";
 
 /** A member that is online certifies a post within this time. */
 const PATIENCE_MS = 5_000;
@@ -45,7 +45,10 @@ export function waitOf(facts: WaitFacts): Wait {
   );
   // Posts are certified one at a time, so only one of them waits for members.
   const next = published.find(({ stage }) => stage !== "sent") ?? published[0];
-  const oldest = published.reduce((time, { content }) => Math.min(time, wordsOf(content).at ?? Infinity), Infinity);
+  const oldest = published.reduce(
+    (time, { content }) => Math.min(time, readingOf(content).context?.at ?? Infinity),
+    Infinity,
+  );
   // While a backlog is certified, its posts are old, and yet nobody is missing.
   const dueInMs = Math.max(oldest, facts.grownAt) + PATIENCE_MS - facts.now;
   const late = next !== undefined && dueInMs <= 0 ? nextSteps(next, facts) : [];

@@ -3,12 +3,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RowCache } from "./row_cache.ts";
-import { rowsOf } from "./rows.ts";
 
 const BOB = "agent:bob";
 const FACTS = {
   viewer: { address: "agent:own" },
   members: [{ agent: BOB, user: "user:bob", device: "ok" }],
+  start: 0,
   checks: new Map(),
   unread: new Set(),
   arrivals: new Map([["hash 0", 5]]),
@@ -38,11 +38,11 @@ test("after any change of the posts or the facts, the rows are those that an emp
   const states = Object.entries({
     plain: [[a, b, c]],
     announced: [[a, b, announced]],
+    "a preview": [[a, b, announced], { belowGap: announced }],
+    "posts above the window": [[a, b, c], { start: 1 }],
     ended: [[a, b, announced], { ending: "it has ended" }],
     "a later window": [[b, c]],
     "a late signature": [[a, { ...b, actionSigners: [BOB] }, c]],
-    "a repeated post": [[a, b, { ...a, position: 2 }]],
-    "a repeated id": [[a, b, { ...c, postId: a.postId }]],
     unread: [[a, b, c], { unread: new Set([b.hash]) }],
     retired: [[a, b, c], { checks: new Map([[b, "retired"]]) }],
     hidden: [[a, b, c], { checks: new Map([[a, "unaccepted"]]) }],
@@ -52,6 +52,6 @@ test("after any change of the posts or the facts, the rows are those that an emp
   for (const first of states)
     for (const [name, [posts, more]] of states.flatMap((second) => [first, second])) {
       const facts = { ...FACTS, ...more };
-      assert.deepEqual(cache.rowsOf(posts, facts), rowsOf(posts, facts), `${first[0]}, ${name}`);
+      assert.deepEqual(cache.rowsOf(posts, facts), new RowCache().rowsOf(posts, facts), `${first[0]}, ${name}`);
     }
 });

@@ -1,30 +1,38 @@
 /**
  * A view may have thousands of rows, and each stage of a new post changes only the last few. This cache keeps the rows before the first
- * change, and has `rowsOf` make the others. Its result always equals that of `rowsOf` for all posts. Does no I/O.
+ * change, and has `rowOf` make the others. Its result always equals that of an empty cache. Does no I/O.
  */
+import { dependsOnLaterPosts } from "../../rules/display/order.js";
+import { Transcript } from "../../rules/display/transcript.js";
 import { commonPrefixLength } from "../../rules/util/common_prefix.js";
-import { keyOf, type RowFacts, rowsOf, type ShownPost } from "./rows.js";
+import { type RowFacts, rowOf, type ShownPost } from "./rows.js";
 import type { Row } from "./types.js";
 
 /** The facts on which every row depends. */
-const sharedFactsOf = ({ members, ending }: RowFacts): string => JSON.stringify([members, ending]);
+const sharedFactsOf = ({ members, ending, start }: RowFacts): string => JSON.stringify([members, ending, start]);
+
+/** One call, with a row or none for each post. */
+interface Call {
+  readonly posts: readonly ShownPost[];
+  readonly facts: RowFacts;
+  readonly rows: readonly (Row | undefined)[];
+}
 
 export class RowCache {
-  /** The last call, if it made one row for each post, and no row depended on another post. */
-  #last: { readonly posts: readonly ShownPost[]; readonly rows: readonly Row[]; readonly facts: RowFacts } | undefined;
-  /** The index of each of those posts, under its hash and under its key. */
-  readonly #indexes = new Map<string, number>();
+  readonly #transcript = new Transcript();
+  #last: Call | undefined;
 
   /** A post's time of arrival must not change between calls. */
   rowsOf(posts: readonly ShownPost[], facts: RowFacts): readonly Row[] {
     const unchanged = this.#countUnchanged(posts, facts);
-    this.#indexFrom(unchanged, posts);
-    // A repeated hash or key changes other rows too, and a hidden post has no row.
-    const isPlain = this.#indexes.size === 2 * posts.length && ![...facts.checks.values()].includes("unaccepted");
-    const kept = this.#last?.rows.slice(0, isPlain ? unchanged : 0) ?? [];
-    const rows = kept.concat(rowsOf(posts.slice(kept.length), facts));
-    this.#last = isPlain ? { posts, rows, facts } : undefined;
-    return rows;
+    const transcript = this.#transcript.update(posts, facts.belowGap);
+    const rows = posts.map((post, index) => {
+      const kept = index < unchanged ? this.#last?.rows[index] : undefined;
+      if (kept !== undefined && !kept.marks.some(dependsOnLaterPosts)) return kept;
+      return rowOf(post, transcript, index, facts);
+    });
+    this.#last = { posts, facts, rows };
+    return rows.filter((row) => row !== undefined);
   }
 
   #countUnchanged(posts: readonly ShownPost[], facts: RowFacts): number {
@@ -35,19 +43,10 @@ export class RowCache {
     const judged = [...checks.keys(), ...facts.checks.keys()].filter(
       (post) => checks.get(post) !== facts.checks.get(post),
     );
+    const gaps = last.facts.belowGap === facts.belowGap ? [] : [last.facts.belowGap ?? [], facts.belowGap ?? []].flat();
     let count = commonPrefixLength(last.posts, posts);
-    for (const hash of [...marked, ...judged.map((post) => post.hash)])
-      count = Math.min(count, this.#indexes.get(hash) ?? count);
+    for (const hash of [...marked, ...[...judged, ...gaps].map((post) => post.hash)])
+      count = Math.min(count, this.#transcript.indexOf(hash) ?? count);
     return count;
-  }
-
-  #indexFrom(start: number, posts: readonly ShownPost[]): void {
-    if (start === 0) this.#indexes.clear();
-    for (const post of this.#last?.posts.slice(start) ?? []) {
-      this.#indexes.delete(post.hash);
-      this.#indexes.delete(keyOf(post));
-    }
-    for (const [offset, post] of posts.slice(start).entries())
-      this.#indexes.set(post.hash, start + offset).set(keyOf(post), start + offset);
   }
 }

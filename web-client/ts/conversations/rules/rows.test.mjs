@@ -3,7 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { lastOf, latestAfter, sortingTime } from "./list.ts";
-import { afterOf, inOrder, parseKey, rowsOf, uncertifiedIn } from "./rows.ts";
+import { RowCache } from "./row_cache.ts";
+import { inOrder, parseKey, uncertifiedIn } from "./rows.ts";
 import { marksFor, unreadOf } from "./unread.ts";
 import { moved } from "./window.ts";
 import { reportMessages } from "../../evidence/messages.ts";
@@ -26,7 +27,7 @@ function rows(entries, pending = [], more = {}) {
     { agent: "agent:phone", user: "user:ann", device: "ok" },
   ];
   const facts = { viewer: { address: OWN, user: "user:ann" }, members, checks: new Map(), unread: new Set() };
-  return rowsOf(inOrder(entries, pending), { ...facts, arrivals: new Map(), ...more });
+  return new RowCache().rowsOf(inOrder(entries, pending), { ...facts, start: 0, arrivals: new Map(), ...more });
 }
 
 const lines = (all) => all.map(({ text, status }) => `${text} ${status}`);
@@ -47,7 +48,7 @@ test("a row has every field that the report shows of its post", () => {
     post("b"),
     post("c", { author: OWN, content: withContext("yes", { at: 7e11, after: hashOf("b"), replyTo: hashOf("a") }) }),
   );
-  const report = reportMessages({ verified: true, complete: [], members: [], posts: entries });
+  const report = reportMessages({ verified: true, complete: [], states: [], members: [], posts: entries });
   const shown = rows(entries);
   assert.deepEqual(
     shown.map(({ text }) => text),
@@ -75,7 +76,7 @@ test("a part in a form that Conclave no longer has is shown whole, as data, in a
     const data = { type: "data", value };
     const json = JSON.stringify(value);
     const entries = history(post("a", { content: [data] }), post("b", { content: [...textPart("Yes"), data] }));
-    const report = reportMessages({ verified: true, complete: [], members: [], posts: entries });
+    const report = reportMessages({ verified: true, complete: [], states: [], members: [], posts: entries });
     assert.deepEqual(
       rows(entries).map(({ text }) => text),
       [json, `Yes\n${json}`],
@@ -96,13 +97,12 @@ test("an announced post gives way to the one that is certified under its id, and
   assert.equal(after[0].key, before.key);
 });
 
-test("nobody hides a row by repeating a post's id, and each key leads to its post", () => {
-  const shown = rows(history(post("a"), post("a", { content: textPart("again") }), post("a", { author: OWN })));
+test("nobody hides a row by taking another author's id, and each key leads to its post", () => {
+  const shown = rows(history(post("a"), post("a", { author: OWN })));
   assert.deepEqual(
     shown.map(({ key }) => parseKey(key)),
     [
       { author: BOB, postId: "a" },
-      { author: BOB, postId: "a", position: 1 },
       { author: OWN, postId: "a" },
     ],
   );
@@ -135,17 +135,6 @@ test("a row names its author's user, marks a retired device, and hides one that 
       ["user:bob", false, true],
     ],
   );
-});
-
-test("a new post names the last post of another member that was shown, also an announced one, but no failed one", () => {
-  const entries = history(post("a"), post("mine", { author: OWN }));
-  const pending = [post("b", { stage: "sent" })];
-  assert.equal(afterOf([], OWN), null);
-  assert.equal(afterOf(rows(entries), OWN), hashOf("a"));
-  assert.equal(afterOf(rows(entries, pending), OWN), hashOf("b"));
-  const later = post("later", { author: OWN, content: withContext("more", { at: 1, after: hashOf("a") }) });
-  assert.equal(afterOf(rows(history(later)), OWN), hashOf("a"), "on a page of own posts");
-  assert.equal(afterOf(rows(entries, pending, { device: "retired" }), OWN), hashOf("a"));
 });
 
 test("the others' posts are unread until they are acknowledged or seen, except those of a held device", () => {
@@ -203,15 +192,6 @@ test("the list goes by the backend's time of a post, whatever date its author gi
   const shown = rows(history(dated("postdated", 9_000)), [dated("backdated", 1, { stage: "sent" })], { arrivals });
   assert.equal(lastOf(shown, 100).text, "backdated");
   assert.equal(latestAfter(undefined, shown[1], 1, 100).time, 60);
-});
-
-test("a post that is certified twice has no time from the backend, which may be that of either copy", () => {
-  const arrivals = new Map(["again", "once"].map((text) => [hashOf(text), 50]));
-  const shown = rows(history(post("again"), post("once"), post("again")), [], { arrivals });
-  assert.deepEqual(
-    shown.map(({ receivedAt }) => receivedAt),
-    [undefined, 50, undefined],
-  );
 });
 
 test("a window follows the end of the history, except after a jump, and stays inside the history", () => {

@@ -1,13 +1,13 @@
 /**
- * What a page shows must be what an export proves. So each post becomes one row, in the certified order, and its text comes from
- * `shownParts`, as in the report on an export. Does no I/O. Start at `rowsOf`.
+ * What a page shows must be what an export proves. So each post becomes one row, in the certified order, and what it shows comes from
+ * `displayOf`, as in the report on an export. Does no I/O. Start at `rowOf`.
  *
  * A *row* is a post that is ready to show. An *announced* post is one that members can read before it is certified.
  */
-import { readContent, readContext } from "../../rules/content/read.js";
-import { joinedText, shownParts } from "../../rules/content/text.js";
+import { type AuthorState, displayOf, readingOf } from "../../rules/display/display.js";
+import type { Transcript, TranscriptPost } from "../../rules/display/transcript.js";
 import type { EndpointState, PostEvent } from "../../rules/events.js";
-import type { Address, AgentAddress, Content, HistoryEntry, Post } from "../../rules/types.js";
+import type { Address, AgentAddress, HistoryEntry, Post } from "../../rules/types.js";
 import type { DeviceCheck } from "../../users/rules/judgement.js";
 import { isOwn, type MemberFacts, partyOfMember, type Viewer } from "./membership.js";
 import type { Row } from "./types.js";
@@ -19,42 +19,30 @@ export type ShownPost = HistoryEntry | PostEvent;
 export interface RowFacts {
   readonly viewer: Viewer;
   readonly members: readonly MemberFacts[];
+  /** The position of the window's first post. The posts before it get no rows, and only serve to check and quote. */
+  readonly start: number;
+  /** The first post of the preview. The endpoint has not read those above it yet. */
+  readonly belowGap: ShownPost | undefined;
   /** Why this agent will see no further post certified, if that is so. */
   readonly ending: string | undefined;
   /** The posts whose device is retired, suspended or not accepted. */
-  readonly checks: ReadonlyMap<ShownPost, DeviceCheck>;
+  readonly checks: ReadonlyMap<Post, DeviceCheck>;
   /** The hashes of the unread posts. */
   readonly unread: ReadonlySet<string>;
   /** When the backend got each post, by its hash. 0 stands for an unknown time. */
   readonly arrivals: ReadonlyMap<string, number>;
 }
 
-type Words = Pick<Row, "at" | "replyTo" | "text" | "files">;
-
-/** Every snapshot has the same content objects, so each is parsed once. */
-const parsed = new WeakMap<Content, Words>();
-
-/** The fields of a row that depend only on its content. */
-export function wordsOf(content: Content): Words {
-  const known = parsed.get(content);
-  if (known !== undefined) return known;
-  const reading = readContent(content);
-  const { context, files } = reading;
-  const parts = shownParts(reading).filter(({ kind }) => kind !== "file");
-  const text = joinedText(parts);
-  const words = { at: context?.at, replyTo: context?.replyTo, text, files };
-  parsed.set(content, words);
-  return words;
-}
-
-/** The hash is no key, because a dishonest author can announce one text and have another certified. */
+/**
+ * The hash is no key, because a dishonest author can announce one text and have another certified. The engine stores only one post under
+ * each id of an author.
+ */
 export const keyOf = ({ author, postId }: Post): string => `${author} ${postId}`;
 
-/** Reads a row's key. Only the key of a post whose id was used before has its `position`. */
-export function parseKey(key: string): { author: AgentAddress; postId: string; position?: number } | undefined {
-  const [, author, postId, position] = /^(agent:[a-z0-9-]+) (\S+)(?: (\d{1,15}))?$/.exec(key) ?? [];
-  if (author === undefined || postId === undefined) return undefined;
-  return { author: author as AgentAddress, postId, ...(position !== undefined && { position: Number(position) }) };
+/** Reads a row's key. */
+export function parseKey(key: string): { author: AgentAddress; postId: string } | undefined {
+  const [, author, postId] = /^(agent:[a-z0-9-]+) (\S+)$/.exec(key) ?? [];
+  return author === undefined || postId === undefined ? undefined : { author: author as AgentAddress, postId };
 }
 
 /** A conversation's uncertified posts: those that the endpoint has read, and the newest of those that it has not reached yet. */
@@ -86,54 +74,48 @@ function progressOf(post: ShownPost, author: MemberFacts, ending: string | undef
   return { ...rest, status: post.stage === "recorded" ? "waiting" : "sent", progress: post } as const;
 }
 
-function rowOf(post: ShownPost, key: string, receivedAt: number | undefined, facts: RowFacts): Row {
-  const { viewer, members, ending, checks, unread } = facts;
+function memberOf({ author }: Post, { members }: RowFacts): MemberFacts {
+  return members.find(({ agent }) => agent === author) ?? { agent: author, user: undefined, device: "ok" };
+}
+
+function stateOf(post: Post, facts: RowFacts): AuthorState {
+  const check = facts.checks.get(post);
+  if (check === "unaccepted" || memberOf(post, facts).device === "unaccepted") return "hidden";
+  return check === "retired" || check === "suspended" ? "retired" : "active";
+}
+
+const isInWindow = ({ position }: TranscriptPost, { start }: RowFacts): boolean => (position ?? start) >= start;
+
+/** A post has no row if it is above the window, or if its device waits to be accepted. */
+export function rowOf(post: ShownPost, transcript: Transcript, index: number, facts: RowFacts): Row | undefined {
+  if (!isInWindow(post, facts) || stateOf(post, facts) === "hidden") return undefined;
   const { author, content, hash, postId } = post;
-  const member = members.find(({ agent }) => agent === author) ?? { agent: author, user: undefined, device: "ok" };
-  const check = checks.get(post);
+  const { context, files } = readingOf(content);
+  const member = memberOf(post, facts);
+  const above = index > 0 ? transcript.at(index - 1) : undefined;
+  const followsHidden = above !== undefined && isInWindow(above, facts) && stateOf(above, facts) === "hidden";
   return {
-    key,
+    key: keyOf(post),
     from: partyOfMember(member),
     author,
-    mine: isOwn(member, viewer),
-    ...wordsOf(content),
-    receivedAt,
+    mine: isOwn(member, facts.viewer),
+    ...displayOf(transcript, index, (one) => stateOf(one, facts)),
+    replyTo: context?.replyTo,
+    files,
+    receivedAt: facts.arrivals.get(hash) || undefined,
     content,
-    ...progressOf(post, member, ending),
-    isUnread: unread.has(hash),
-    isRetired: check === "retired" || check === "suspended",
+    ...progressOf(post, member, facts.ending),
+    isUnread: facts.unread.has(hash),
+    followsGap: post === facts.belowGap || followsHidden,
     hash,
     postId,
   };
 }
 
-/** Returns a row for each post, except for those of a device that waits to be accepted. */
-export function rowsOf(posts: readonly ShownPost[], facts: RowFacts): Row[] {
-  const keys = new Set<string>();
-  const rows: Row[] = [];
-  // An author can have one post certified twice. Its hash has only one time, which would be false for one of the rows.
-  const isRepeated = new Map<string, boolean>();
-  for (const { hash } of posts) isRepeated.set(hash, isRepeated.has(hash));
-  for (const post of posts) {
-    if (facts.checks.get(post) === "unaccepted") continue;
-    // An author can have two posts certified under one id. The second must not hide behind the first.
-    const plain = keyOf(post);
-    const key = keys.has(plain) && "position" in post ? `${plain} ${post.position}` : plain;
-    keys.add(key);
-    const receivedAt = isRepeated.get(post.hash) ? undefined : facts.arrivals.get(post.hash) || undefined;
-    rows.push(rowOf(post, key, receivedAt, facts));
-  }
-  return rows;
-}
-
-/**
- * The `after` of a new post's context: the last post of another member that its author was shown. An announced post counts, or its
- * author could withhold it, and a "yes" would seem to answer the post before it.
- */
-export function afterOf(shown: readonly Row[], own: AgentAddress): string | null {
-  const theirs = shown.findLast(({ author, status }) => author !== own && status !== "failed");
-  if (theirs !== undefined) return theirs.hash;
-  // The page has only own posts, and the last of them says what was shown before.
-  const mine = shown.findLast(({ author }) => author === own);
-  return (mine && readContext(mine.content)?.after) ?? null;
+/** Whether a row names a post that may be above the loaded ones. Below a gap, it is more likely in that gap. */
+export function needsEarlierPosts(rows: readonly Row[], hasGap: boolean): boolean {
+  return rows.some(
+    ({ entry, marks, quotation }) =>
+      (entry !== undefined || !hasGap) && (quotation === "not-shown" || marks.some(({ kind }) => kind === "unchecked")),
+  );
 }

@@ -1,5 +1,6 @@
 /** A page renders a conversation from plain data. These are the public types of that snapshot. */
 import type { FilePart } from "../../rules/content/read.js";
+import type { PostDisplay } from "../../rules/display/types.js";
 import type { LoadState } from "./load_state.js";
 import type { PostEvent } from "../../rules/events.js";
 import type {
@@ -25,7 +26,7 @@ export type RowStatus =
   | "failed";
 
 /** One post, ready to show. It has every field that the report of an export shows of that post. */
-export interface Row {
+export interface Row extends PostDisplay {
   /** Unique among the rows, and the same from `waiting` to `certified`. Use it as a list's key. */
   readonly key: string;
   /** The author's user, or the author if it has none. A user id can be any text: show it with {@link client!markHidden markHidden}. */
@@ -37,16 +38,11 @@ export interface Row {
   /**
    * When the backend got the post from its author, in milliseconds since the epoch by the backend's clock. Show this time: no member
    * can set it back. It is `undefined` for this agent's own posts, in an `AgentObject`, and for a post that this device has only as a
-   * certified record, for example after it was away from a group of four or more. It is not signed, and no export has it. An author can
-   * have one post certified twice: then both rows lack the time, and the first has the later one if it is shown alone.
+   * certified record, for example after it was away from a group of four or more. It is not signed, and no export has it.
    */
   readonly receivedAt: number | undefined;
-  /** The date that the author gave the post, in the same unit. It can be false, so say whose word it is. A post without a context has none. */
-  readonly at: number | undefined;
-  /** The `hash` of the post that this one answers, by its author's word. A report quotes that post, so show it too. */
+  /** The `hash` of the post that this one answers, by its author's word. Show it as its `quotation`. */
   readonly replyTo: string | undefined;
-  /** Everything but the files, ready to show. Data is JSON, and hidden characters are marked. */
-  readonly text: string;
   /** Pass one to `Endpoint.download`. */
   readonly files: readonly FilePart[];
   /** The content as it was signed. Until the post is certified, a dishonest author can still change it. */
@@ -55,8 +51,8 @@ export interface Row {
   /** Why the post has `failed`. */
   readonly error: string | undefined;
   readonly isUnread: boolean;
-  /** The author is a retired or suspended device, and the post arrived after the device was last seen in use. Warn the reader. */
-  readonly isRetired: boolean;
+  /** Posts above this row are hidden, or not read yet. Show the gap: a post that is written below it gets a mark. */
+  readonly followsGap: boolean;
   readonly hash: string;
   /** Pass it to `Endpoint.proof`. */
   readonly postId: string;

@@ -1,5 +1,5 @@
 /**
- * A post's position does not prove what its author had seen. So a post can end with a *context*: a part with its time and the last post
+ * A post's position does not prove what its author had seen. So a post can end with a *context*: a part with its time and the posts
  * that its author was shown. This file writes it. `Endpoint.send` never adds it: it signs only what it is given.
  */
 import { ConclaveError } from "../errors.js";
@@ -7,7 +7,7 @@ import type { Content, ContentPart } from "../types.js";
 import { optionCheck } from "../util/options.js";
 import { type PostContext, readContext } from "./read.js";
 
-const checkNames = /* @__PURE__ */ optionCheck<PostContext>({ at: true, after: true, replyTo: true });
+const checkNames = /* @__PURE__ */ optionCheck<PostContext>({ at: true, after: true, announced: true, replyTo: true });
 
 /**
  * Returns `content` with a context as its last part. A context that is already there is replaced, but keeps its `replyTo`.
@@ -28,8 +28,14 @@ export function withContext(content: string | Content, context: PostContext): Co
   checkNames(context);
   const parts: Content = typeof content === "string" ? [{ type: "text", text: content }] : content;
   const earlier = readContext(parts);
-  const { at, after, replyTo = earlier?.replyTo } = context;
-  const value = { conclave: "context", at, after, ...(replyTo !== undefined && { replyTo }) };
+  const { at, after, announced, replyTo = earlier?.replyTo } = context;
+  const value = {
+    conclave: "context",
+    at,
+    after,
+    ...(announced !== undefined && { announced: { ...announced } }),
+    ...(replyTo !== undefined && { replyTo }),
+  };
   const part: ContentPart = { type: "data", value };
   if (readContext([part]) === undefined)
     throw new ConclaveError(

@@ -8,17 +8,11 @@ import { beginsRightToLeft, RIGHT_TO_LEFT } from "./direction.js";
 import { safeFileName } from "./file_name.js";
 import { hasHidden } from "./hidden.js";
 
-/** A kind of misleading text. */
-type Disguise = "hidden-text" | "file-name" | "look-alike" | "swapped-numbers";
-
-/** Each text continues a sentence that ends in "has". */
-export const DISGUISE_TEXTS: Readonly<Record<Disguise, string>> = {
-  "hidden-text": "hidden characters, shown here between ⟨ and ⟩. Other programs may have shown it differently.",
-  "file-name": "a file whose name hides its ending, or would be saved differently.",
-  "look-alike": "letters that look like others. A program may have read another word than you do.",
-  "swapped-numbers":
-    "numbers beside right-to-left characters. A screen can show them in another order than a program reads them.",
-};
+/**
+ * A kind of misleading text.
+ * @inline
+ */
+export type TextDisguise = "hidden-text" | "file-name" | "look-alike" | "swapped-numbers";
 
 /** A name that puts blanks before its real ending, or a document's ending before a program's. */
 const FALSE_ENDING =
@@ -68,9 +62,9 @@ function isFalseName(name: string): boolean {
 }
 
 /** Names each disguise in a JSON value and in the names of its files. */
-export function disguisesIn(value: unknown, files: readonly { readonly name: string }[] = []): Disguise[] {
+export function disguisesIn(value: unknown, files: readonly { readonly name: string }[] = []): TextDisguise[] {
   const strings = [...stringsIn(value)];
-  const found: (Disguise | false)[] = [
+  const found: (TextDisguise | false)[] = [
     strings.some(({ text }) => hasHidden(text)) && "hidden-text",
     files.some(({ name }) => isFalseName(name)) && "file-name",
     strings.some(({ text, isKey }) => MIXED_WORD.test(text) || (isKey && KEY_VARIANT.test(text))) && "look-alike",

@@ -4,20 +4,31 @@
  *
  * A part counts only in its exact form and place. Otherwise a post could carry words that one reader shows and another leaves out.
  */
-import type { Content, ContentPart, JsonValue } from "../types.js";
+import type { AgentAddress, Content, ContentPart, JsonValue } from "../types.js";
 import { FILE_BYTES_MAX, type Form, hasForm, is32Bytes, isMediaType, isSha256, isTime, matching } from "./fields.js";
 import { isObject } from "./json.js";
+
+/** The others' posts that an author was shown below the one that she names as `after`. */
+export interface AnnouncedPosts {
+  /** How many posts of each member: at least one. */
+  readonly posts: Readonly<Record<AgentAddress, number>>;
+  /** The SHA-256 of their hashes, in hexadecimal. */
+  readonly digest: string;
+}
 
 /** What an author says about its own post. Nobody else vouches for it. */
 export interface PostContext {
   /** The date that the author gives the post, in milliseconds since the epoch. It can be false. */
   readonly at: number;
   /**
-   * The `hash` of the last post of another member that the author was shown, certified or not; `null` if there was none.
+   * The `hash` of the last **certified** post of another member that the author was shown; `null` if there was none. The posts before an
+   * uncertified one can still be replaced, so its hash would not protect her.
    *
    * Take it when the person begins to type. Otherwise a post that arrives just before the Enter key counts as shown.
    */
   readonly after: string | null;
+  /** Present if she was also shown uncertified posts. The `send` of a view writes it. */
+  readonly announced?: AnnouncedPosts;
   /** The `hash` of the post that this one answers. */
   readonly replyTo?: string;
 }
@@ -58,9 +69,17 @@ export interface ContentReading {
 
 const isHash = (value: unknown) => typeof value === "string" && /^pit_[\w-]{43}$/.test(value);
 
+const isAuthorsCount = ([author, count]: [string, unknown]): boolean =>
+  /^agent:[a-z0-9-]{3,32}$/.test(author) && Number.isSafeInteger(count) && Number(count) > 0;
+
+const ANNOUNCED: Form = {
+  posts: (value) => isObject(value) && Object.keys(value).length > 0 && Object.entries(value).every(isAuthorsCount),
+  digest: isSha256,
+};
 const CONTEXT: Form = {
   at: isTime,
   after: (value) => value === null || isHash(value),
+  announced: (value) => value === undefined || (isObject(value) && hasForm(value, ANNOUNCED)),
   replyTo: (value) => value === undefined || isHash(value),
 };
 const FILE: Form = {

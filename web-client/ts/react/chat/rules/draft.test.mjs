@@ -66,6 +66,10 @@ test("blanks are not sent, and the longest text that is offered fits into a post
   assert.equal(typed(" \n").submit([]), undefined);
   let length = 32_768;
   while (!typed("x".repeat(length)).canSubmit) length -= 1;
-  assert.ok(length > 32_000);
-  encodeContent(withContext("x".repeat(length), { at: Date.now(), after: `pit_${"A".repeat(43)}` }));
+  assert.ok(length > 30_000);
+  const hash = `pit_${"A".repeat(43)}`;
+  const others = Array.from({ length: 31 }, (_, index) => [`agent:${String(index).padStart(32, "a")}`, 1_000]);
+  const announced = { posts: Object.fromEntries(others), digest: "0".repeat(64) };
+  const post = withContext("x".repeat(length), { at: Date.now(), after: hash, announced, replyTo: hash });
+  assert.ok(encodeContent(post).length <= 32_768);
 });

@@ -1,0 +1,42 @@
+/**
+ * A new post must stand for every post that its author was shown, or another member could change one that is not certified yet. This file
+ * turns her rows into the fields of a *context*, which `rules/display/order.ts` checks (decision 0090). Does no I/O.
+ */
+import type { PostContext } from "../../rules/content/read.js";
+import { announcedOf } from "../../rules/display/digest.js";
+import { readingOf } from "../../rules/display/display.js";
+import type { AgentAddress, HistoryEntry } from "../../rules/types.js";
+import type { Row } from "./types.js";
+
+/** `earlier` are the posts that the view has read above its rows. */
+export function contextOfShown(
+  shown: readonly Row[],
+  own: AgentAddress,
+  earlier: readonly HistoryEntry[] = [],
+): Pick<PostContext, "after" | "announced"> {
+  const settled = settledOf(shown);
+  const rest = shown.slice(settled.length).filter(({ author }) => author !== own);
+  return { after: afterOf(settled, own, earlier), ...(rest.length > 0 && { announced: announcedOf(rest) }) };
+}
+
+/** The certified posts before the first gap. Only for these does one hash stand for all posts above it. */
+function settledOf(shown: readonly Row[]): HistoryEntry[] {
+  const settled: HistoryEntry[] = [];
+  for (const { entry, followsGap } of shown) {
+    if (entry === undefined || followsGap || !continues(settled, entry)) break;
+    settled.push(entry);
+  }
+  return settled;
+}
+
+const continues = (entries: readonly HistoryEntry[], next: HistoryEntry): boolean =>
+  entries.length === 0 || entries.at(-1)?.position === next.position - 1;
+
+function afterOf(settled: readonly HistoryEntry[], own: AgentAddress, earlier: readonly HistoryEntry[]): string | null {
+  const entries = settled[0] && continues(earlier, settled[0]) ? [...earlier, ...settled] : settled;
+  const theirs = entries.findLast(({ author }) => author !== own);
+  if (theirs !== undefined) return theirs.hash;
+  // The page has only own posts, and the last of them says what was shown before.
+  const mine = entries.at(-1);
+  return (mine && readingOf(mine.content).context?.after) ?? null;
+}

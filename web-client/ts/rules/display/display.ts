@@ -1,0 +1,74 @@
+/**
+ * What a person sees must be what an export proves. So `displayOf` alone says what a post shows, and the chat, the list, the report and
+ * the terminal only draw its result. Does no I/O.
+ */
+import { type ContentReading, readContent } from "../content/read.js";
+import { joinedText, shownParts } from "../content/text.js";
+import type { Content } from "../types.js";
+import { memoized } from "../util/memoized.js";
+import { disguisesOf } from "./disguises.js";
+import { orderMarks } from "./order.js";
+import type { Transcript, TranscriptPost } from "./transcript.js";
+import type { PostDisplay, PostMark } from "./types.js";
+
+/** The start of a post that its quotation has. */
+const QUOTED = /^.{0,400}/su;
+
+/** What a reader knows about the author of a post. The posts of a `hidden` one are not shown, and so not quoted. */
+export type AuthorState = "active" | "retired" | "hidden";
+
+/** Every snapshot of a view has the same content objects, so each is read once. */
+export const readingOf: (content: Content) => ContentReading = /* @__PURE__ */ memoized(readContent);
+
+/** What depends only on a post's own content. */
+const wordsOf = /* @__PURE__ */ memoized((content: Content) => {
+  const reading = readingOf(content);
+  const parts = shownParts(reading);
+  const marks = disguisesOf(reading, parts).map((disguise): PostMark => ({ kind: "disguise", disguise }));
+  return { parts, text: joinedText(parts.filter(({ kind }) => kind !== "file")), marks };
+});
+
+const quotedWordsOf = /* @__PURE__ */ memoized((content: Content) => {
+  const whole = joinedText(wordsOf(content).parts);
+  const [start = ""] = QUOTED.exec(whole) ?? [];
+  const isShortened = start.length < whole.length;
+  return { text: isShortened ? `${start}…` : start, isShortened };
+});
+
+/** Returns what the post at an index of a transcript shows. */
+export function displayOf(
+  transcript: Transcript,
+  index: number,
+  stateOf: (post: TranscriptPost) => AuthorState,
+): PostDisplay {
+  const post = transcript.at(index);
+  const { context } = readingOf(post.content);
+  const { parts, text, marks: disguises } = wordsOf(post.content);
+  const reply = replyOf(transcript, index, context?.replyTo, stateOf);
+  return {
+    parts,
+    text,
+    at: context?.at,
+    quotation: reply.quotation,
+    marks: [...orderMarks(transcript, index, context), ...reply.marks, ...disguises],
+    isRetired: stateOf(post) === "retired",
+  };
+}
+
+function replyOf(
+  transcript: Transcript,
+  index: number,
+  hash: string | undefined,
+  stateOf: (post: TranscriptPost) => AuthorState,
+): Pick<PostDisplay, "quotation" | "marks"> {
+  if (hash === undefined) return { quotation: undefined, marks: [] };
+  const target = transcript.indexOf(hash) ?? index;
+  if (target >= index) {
+    const hasAllAbove = transcript.hasStart && !transcript.isBelowGap(index);
+    return { quotation: "not-shown", marks: hasAllAbove ? [{ kind: "stray-reply" }] : [] };
+  }
+  const post = transcript.at(target);
+  if (stateOf(post) === "hidden") return { quotation: "not-shown", marks: [] };
+  const name = { hash, author: post.author, number: transcript.numberOf(target) };
+  return { quotation: { ...name, ...quotedWordsOf(post.content), isRightAbove: target === index - 1 }, marks: [] };
+}
