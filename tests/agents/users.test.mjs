@@ -194,7 +194,7 @@ test("a new device needs only the login, is known like the old one, causes no `k
   assert.deepEqual(await texts(thief, shop.address), ["later"]);
 });
 
-test("`known` can name a user who has no device yet, and nobody's invitation causes a lookup", async () => {
+test("`known` can name a user who has no device yet, and a stranger's invitation causes no lookup", async () => {
   const network = intercepted();
   await using shop = await program("veras-shop", { accept: "none", known: ["user:vera"], fetch: network.fetch });
   await using stranger = await device("vince", "laptop");
@@ -210,7 +210,36 @@ test("`known` can name a user who has no device yet, and nobody's invitation cau
     (await shop.invitations()).map(({ from }) => from),
     [stranger.address],
   );
-  assert.equal(network.lookups, 0);
+  assert.equal(network.lookups, 1);
+});
+
+test("a retired device is not among a user's devices, and neither `accept` nor `known` lets it in", async () => {
+  const store = machine.file("rosas-shop.db");
+  await using stolen = await device("rosa", "laptop");
+  await using phone = await device("rosa", "phone");
+  await using rita = await device("rita", "laptop");
+  const before = await program("rosas-shop", { store, accept: "none" });
+  await stolen.send(before.address, "pay the thief", { until: "stored" });
+  await until("the invitation", () => before.state.invitations.length === 1).finally(before.close);
+  await retireDevice(phone, stolen.address);
+
+  const network = intercepted();
+  network.answer = (url) => (url.endsWith("/LookupUser") && network.lookups === 3 ? unreachable() : undefined);
+  await using shop = await program("rosas-shop", {
+    store,
+    accept: () => true,
+    known: [phone.user],
+    fetch: network.fetch,
+  });
+  // Rita's invitation comes later, and is admitted although her lookup fails once.
+  await rita.send(shop.address, "hello");
+  const waiting = await shop.invitations();
+  assert.deepEqual(
+    waiting.map(({ from, isWaiting }) => [from, isWaiting]),
+    [[stolen.address, true]],
+  );
+  assert.deepEqual(await waiting[0].devicesOf(phone.user), []);
+  assert.deepEqual(await shop.contacts(), []);
 });
 
 test("`accept` can ask for a user's devices, and is asked again after a reply has made her known", async () => {

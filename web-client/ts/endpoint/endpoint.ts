@@ -46,6 +46,7 @@ import { exportConversation, type ExportedHistory, type ExportOptions } from "./
 import { History, type HistoryOptions, Snapshots } from "./history/history.js";
 import { type PostProof, type ProofOptions, readProof } from "./history/proof.js";
 import { EarlyClient, type EarlyStore } from "./opening/early_client.js";
+import { DeviceStates } from "./opening/device_states.js";
 import { invitationOf } from "./opening/invitations.js";
 import { moveAgent, unpackAgent } from "./opening/moving.js";
 import { checkOpenOptions, type DeploymentOptions, type SetupOptions } from "./opening/open_options.js";
@@ -497,7 +498,8 @@ export class Endpoint {
    * @throws {@link ConclaveError}
    */
   async invitations(): Promise<readonly Invitation[]> {
-    return (await this.#client.call("invitations", [])).map((invitation) => invitationOf(this.#client, invitation));
+    const invitations = await this.#client.call("invitations", []);
+    return invitations.map((one) => invitationOf(this.#client, new DeviceStates(this.userRegistry), one));
   }
 
   /**

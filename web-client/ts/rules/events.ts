@@ -202,6 +202,8 @@ export type PostStage =
  *
  * Identify a post by its `address`, `author` and `postId`. Its `content` and `hash` are final only when it is certified: a dishonest
  * author can announce one text and propose another. If the author never returns, the post stays in {@link EndpointState.posts}.
+ *
+ * A retired device can still post. Call {@link app!judgePost judgePost} before you take a post for the word of a user.
  */
 export interface PostEvent extends Post {
   readonly kind: "post";

@@ -212,8 +212,8 @@ export interface Invitation {
    */
   preview(): Promise<Content | null>;
   /**
-   * Returns the members that are devices of this user, as the Registry has signed it. It needs no network, and does not say whether a
-   * device is retired. The list is empty if the invitation is gone.
+   * Returns the members that are devices of this user, as the Registry has signed it. It asks the Registry once about each of them,
+   * and leaves out those that are retired or suspended. The list is empty if the invitation is gone.
    *
    * @example
    * ```ts
@@ -221,7 +221,8 @@ export interface Invitation {
    *   members.length === 2 && (await devicesOf("user:ann")).includes(from);
    * ```
    *
-   * @throws {@link ConclaveError} `invalid-address` if `user` is no user's address.
+   * @throws {@link ConclaveError} `invalid-address` if `user` is no user's address, and `network-unavailable` if the Registry
+   * does not answer for 30 seconds.
    */
   devicesOf(user: UserAddress): Promise<readonly AgentAddress[]>;
 }

@@ -13,6 +13,8 @@ import type { Address, AgentAddress, Invitation, UserAddress } from "../../rules
 import { idOf, isAgent, isUser, userIdOf } from "../../rules/addresses.js";
 import { principalOf } from "../../rules/users/principal.js";
 import type { RawInvitation } from "../../wasm/results.js";
+import type { UserRegistry } from "../user_registry.js";
+import { DeviceStates } from "./device_states.js";
 
 /** The most calls of the `accept` function that run at once. */
 const DECISIONS_MAX = 8;
@@ -48,18 +50,26 @@ export function parsePolicy({ accept = "all", known = [], quotaBytes, sleeps = f
 }
 
 /** @internal */
-export function invitationOf(client: EndpointClient, { address, from, members, isWaiting }: RawInvitation): Invitation {
+export function invitationOf(
+  client: EndpointClient,
+  states: DeviceStates,
+  { address, from, members, isWaiting }: RawInvitation,
+): Invitation {
   return {
     address,
     from,
     members: [...members],
     isWaiting,
     preview: () => client.call("preview", [address]),
-    devicesOf: (user) => devicesIn(client, address, [user]),
+    async devicesOf(user) {
+      const devices = await devicesIn(client, address, [user]);
+      const areRevoked = await Promise.all(devices.map((device) => states.isRevoked(device)));
+      return devices.filter((_, index) => !areRevoked[index]);
+    },
   };
 }
 
-/** The members that are devices of these users. Each member's signed card has the hash of its user's id, so this needs no lookup. */
+/** The members whose signed cards name these users, also the retired ones. It needs no lookup, so a stranger causes none. */
 async function devicesIn(client: EndpointClient, address: Address, users: readonly UserAddress[]) {
   if (!users.every(userIdOf)) throw new ConclaveError("invalid-address", "a user's address is `user:ID`");
   const wanted = await Promise.all(users.map((user) => principalOf(idOf(user))));
@@ -72,16 +82,28 @@ async function devicesIn(client: EndpointClient, address: Address, users: readon
  *
  * @internal
  */
-export function applyInvitationOptions(client: EndpointClient, { accept, known = [] }: InvitationOptions): void {
-  if (known.length > 0) introduce(client, known.filter(isAgent), known.filter(isUser));
-  if (typeof accept === "function") decideBy(client, accept);
+export function applyInvitationOptions(
+  client: EndpointClient,
+  registry: UserRegistry,
+  { accept, known = [] }: InvitationOptions,
+): void {
+  const closing = new AbortController();
+  void client.closed.then(() => closing.abort());
+  const newStates = () => new DeviceStates(registry, closing.signal);
+  if (known.length > 0) introduce(client, newStates, known.filter(isAgent), known.filter(isUser));
+  if (typeof accept === "function") decideBy(client, newStates, accept);
 }
 
 /**
- * Makes agents known, and each device of these users when it writes. A lookup that fails is repeated after a reconnect, and when that
- * agent writes.
+ * Makes agents known, and each device of these users when it writes, unless it is retired or suspended. A lookup that fails is
+ * repeated after a reconnect, and when that agent writes.
  */
-function introduce(client: EndpointClient, agents: readonly AgentAddress[], users: readonly UserAddress[]): void {
+function introduce(
+  client: EndpointClient,
+  newStates: () => DeviceStates,
+  agents: readonly AgentAddress[],
+  users: readonly UserAddress[],
+): void {
   const missing = new Set(agents);
   const checked = new Set<AgentAddress>();
   const lookUp = async (wanted: readonly AgentAddress[]): Promise<void> => {
@@ -97,11 +119,13 @@ function introduce(client: EndpointClient, agents: readonly AgentAddress[], user
     if (users.length > 0 && !checked.has(author)) {
       if (checked.size === CHECKED_AUTHORS_MAX) checked.clear();
       checked.add(author);
-      const devices = await devicesIn(client, address, users).catch((error: unknown) => {
+      try {
+        const devices = await devicesIn(client, address, users);
+        if (devices.includes(author) && !(await newStates().isRevoked(author))) missing.add(author);
+      } catch (error) {
         client.log.debug("author's user not checked yet", { agent: author, ...errorFields(error) });
         checked.delete(author);
-      });
-      if (devices?.includes(author)) missing.add(author);
+      }
     }
     await lookUp([author]);
   };
@@ -114,17 +138,30 @@ function introduce(client: EndpointClient, agents: readonly AgentAddress[], user
   });
 }
 
-/** Asks `rule` about each invitation that begins to wait. */
-function decideBy(client: EndpointClient, rule: (invitation: Invitation) => boolean | Promise<boolean>): void {
+async function isFromRevokedDevice(client: EndpointClient, states: DeviceStates, { address, from }: RawInvitation) {
+  const devices = await client.call("principals", [address]);
+  return devices.some(([device]) => device === from) && states.isRevoked(from);
+}
+
+/** Asks `rule` about each invitation that begins to wait. No rule can admit that of a retired or suspended device. */
+function decideBy(
+  client: EndpointClient,
+  newStates: () => DeviceStates,
+  rule: (invitation: Invitation) => boolean | Promise<boolean>,
+): void {
   // The engine limits the invitations, and reports each one that it drops.
-  const undecided = new Map<Address, RawInvitation>();
+  const undecided = new Map<Address, { invitation: RawInvitation; states: DeviceStates }>();
   let running = 0;
   const decide = async (): Promise<void> => {
     running += 1;
-    for (const [address, invitation] of undecided) {
+    for (const [address, { invitation, states }] of undecided) {
       undecided.delete(address);
       try {
-        if ((await rule(invitationOf(client, invitation))) === true) await client.call("choose", ["admit", address]);
+        // The rule comes first, so that a stranger whom it refuses causes no lookup.
+        if ((await rule(invitationOf(client, states, invitation))) !== true) continue;
+        if (await isFromRevokedDevice(client, states, invitation))
+          client.log.warn("invitation of a retired or suspended device refused", { conversation: address });
+        else await client.call("choose", ["admit", address]);
       } catch (error) {
         // The invitation keeps waiting, and `Endpoint.invitations` lists it.
         client.log.failed("admitting an invitation", error, { conversation: address });
@@ -134,10 +171,11 @@ function decideBy(client: EndpointClient, rule: (invitation: Invitation) => bool
   };
   void client.closed.then(() => undecided.clear());
   client.watch((events) => {
+    const states = newStates();
     for (const event of events) {
       if (event.kind === "begin") undecided.clear();
       if (event.kind !== "invitation") continue;
-      if (event.isWaiting) undecided.set(event.address, event);
+      if (event.isWaiting) undecided.set(event.address, { invitation: event, states });
       else undecided.delete(event.address);
       if (running < DECISIONS_MAX) void decide();
     }

@@ -143,6 +143,8 @@ export interface InvitationOptions {
    * - A function: admits a conversation by returning `true`. Otherwise, or if it throws, the conversation waits. It is asked about every
    *   conversation that another agent begins, also a known one, except a direct one that you have accepted or named in `known`.
    *   **Each member** of an admitted conversation gets the quota `quotaBytes.known`, so check them all. Nobody becomes known by it.
+   *   The invitation of a retired or suspended device waits, whatever the function returns. So does any device's, if the Registry does
+   *   not answer for 30 seconds.
    *
    * The function runs where `open` was called, for at most 8 invitations at once. It is asked again about waiting invitations when the
    * store is reopened.
@@ -152,7 +154,7 @@ export interface InvitationOptions {
   readonly accept?: "all" | "none" | ((invitation: Invitation) => boolean | Promise<boolean>);
   /**
    * Agents and users that become known, unless they are blocked. An agent is looked up in the background, and may register later.
-   * A user becomes known when one of her devices first writes to this agent.
+   * A user becomes known when one of her devices first writes to this agent, unless that device is retired or suspended.
    */
   readonly known?: readonly (AgentAddress | UserAddress)[];
   /**

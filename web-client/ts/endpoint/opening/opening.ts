@@ -34,6 +34,7 @@ import {
 import { findLogin } from "../../deployment/login.js";
 import { encodeRegistryKey } from "../../rules/evidence/registry_key.js";
 import { EarlyClient } from "./early_client.js";
+import type { UserRegistry } from "../user_registry.js";
 import { applyInvitationOptions, parsePolicy } from "./invitations.js";
 import { ReadOnlyClient, readOnlyOptions } from "./read_only.js";
 
@@ -44,6 +45,8 @@ const NEW_DEVICE = "u-new";
 interface Named {
   readonly name: string;
   readonly address: string;
+  /** @internal */
+  readonly userRegistry: UserRegistry;
 }
 
 type Create<Opened> = (
@@ -181,7 +184,7 @@ async function joinStore<Opened extends Named>(
       // The owner answers in order, so `state` is complete after this response.
       await client.call("admitAddress", [settings.address, settings.confirmAddress], signal);
       await choice.remember?.();
-      applyInvitationOptions(client, options);
+      applyInvitationOptions(client, endpoint.userRegistry, options);
       log.info("endpoint opened", { agent: endpoint.address });
       return endpoint;
     } catch (thrown) {
