@@ -34,3 +34,4 @@ export type { Device } from "./rules/users/device_list.js";
 export type { DeviceCheck, JudgedPost, Judgement } from "./users/rules/judgement.js";
 export type { ShownPart } from "./rules/content/text.js";
 export type { Disguise, PostDisplay, PostMark, Quotation } from "./rules/display/types.js";
+export { ShownRows } from "./conversations/rules/shown_rows.js";

@@ -5,6 +5,7 @@ import type { ConversationActions } from "../../conversations/types.js";
 import { useEndpoint } from "../provider.js";
 import { useStableCallback } from "../use_stable_callback.js";
 import { hasBuriedPosts, ReadProgress } from "./rules/read_progress.js";
+import type { ShownRows } from "../../conversations/rules/shown_rows.js";
 import { Scroller } from "./scroller.js";
 
 /** Another member chooses how many unread posts there are. */
@@ -14,8 +15,10 @@ export interface ReadProgressState {
   /** The `ref` of the element that scrolls. Its one child has the posts. */
   readonly ref: (element: HTMLElement | null) => void;
   readonly scroller: Scroller | undefined;
-  /** `undefined` while the conversation or its unread pages load. */
+  /** The `shown` of a post that she begins now; `undefined` while the conversation or its unread pages load. */
   readonly getSeen: () => readonly Row[] | undefined;
+  /** Whether posts that she had read have changed since her last post. */
+  readonly isContradicted: boolean;
   /** How many posts of others lie below what the person has seen. */
   readonly unseen: number;
   readonly firstNew: string | undefined;
@@ -35,7 +38,7 @@ function useUnreadPages(view: ConversationSnapshot & ConversationActions): boole
   return isDue;
 }
 
-export function useReadProgress(view: ConversationSnapshot & ConversationActions): ReadProgressState {
+export function useReadProgress(view: ConversationSnapshot & ConversationActions, shownRows: ShownRows): ReadProgressState {
   const { rows, unread, markRead } = view;
   const isLoadingUnread = useUnreadPages(view);
   const [element, ref] = useState<HTMLElement | null>(null);
@@ -72,13 +75,21 @@ export function useReadProgress(view: ConversationSnapshot & ConversationActions
       markRead(seen).catch(log.onFailure("marking posts as read"));
   }, [isDue, isLoadingUnread, log, markRead, scroller, seen]);
 
-  const getSeen = useStableCallback(() => (view.isLoading || isLoadingUnread ? undefined : seen));
+  const isLoading = view.isLoading || isLoadingUnread;
+  const hasNewest = !isLoading && !view.hasNewer;
+  useLayoutEffect(() => {
+    if (hasNewest) shownRows.see(rows, seen);
+  }, [hasNewest, shownRows, rows, seen]);
+  const isContradicted = hasNewest && shownRows.isContradictedBy(rows);
+
+  const getSeen = useStableCallback(() => (isLoading ? undefined : shownRows.forPost(rows, seen)));
   const onAnswer = useStableCallback(() => {
+    shownRows.answer(rows, seen);
     setProgress(progress.answer());
     scroller?.follow();
   });
   // At the end, only the page around the chat hides posts, and no button of ours would show them.
   const unseen = scroller?.isFollowing ? 0 : progress.unseenIn(rows);
   const isReplaced = (row: Row): boolean => progress.isReplaced(row);
-  return { ref, scroller, getSeen, unseen, firstNew: progress.firstNew, isReplaced, onAnswer };
+  return { ref, scroller, getSeen, isContradicted, unseen, firstNew: progress.firstNew, isReplaced, onAnswer };
 }

@@ -170,6 +170,10 @@ export interface ChatWords {
   readonly newer: string;
   /** The button that returns to the newest posts. */
   readonly showNewest: string;
+  /** Uncertified posts that the person had read were replaced, reordered or dropped. It stays until her next post. */
+  readonly contradicted: string;
+  /** Warns before she writes below a `gap`. */
+  readonly belowGap: string;
 }
 
 /** The failures that a person can understand without the error's own message. */
@@ -276,4 +280,7 @@ export const CHAT_WORDS: ChatWords = {
   allow: "Allow more",
   newer: "There are newer posts.",
   showNewest: "Show the newest",
+  contradicted:
+    "Posts above have changed since you saw them. Read them again. Your next post will be marked, because it may answer the earlier ones.",
+  belowGap: "Some posts above are not shown yet. If you write now, your post will be marked as written without them.",
 };

@@ -10,12 +10,13 @@ const ann = (fields) => ({ agent: "agent:u-ann", user: "user:ann", device: "ok",
 const AWAITED = { members: [ann({ isAwaited: true })] };
 const ELSEWHERE = { error: new ConclaveError("not-a-member", "elsewhere") };
 
-function factsOf({ status = "online", failure, warnings, isEndedByApp = false, ...view }) {
+function factsOf({ status = "online", failure, warnings, isEndedByApp = false, isContradicted = false, ...view }) {
   return {
     view: { ...LOADING, isLoading: false, members: [ann()], ...view },
     warnings: { changedKeys: [], fullMembers: [], isPaused: false, ...warnings },
     connection: { status, error: failure },
     isEndedByApp,
+    isContradicted,
   };
 }
 
@@ -42,6 +43,15 @@ test("each state of a view has its notice", () => {
     [{ ...AWAITED, isBlocked: true }, "blocked", "closed"],
     [{ hasNewer: true }, "newer", "closed"],
     [{ status: "offline", error: storageFull(), failure: storageFull() }, "error", "open"],
+  ]);
+});
+
+test("a person who can write is warned of a gap, and of posts that have changed", () => {
+  const rows = [{ followsGap: true }, { followsGap: false }];
+  assertStates([
+    [{ rows }, "belowGap", "open"],
+    [{ ...AWAITED, isContradicted: true }, "contradicted awaited", "open"],
+    [{ rows, isContradicted: true, isBlocked: true }, "blocked", "closed"],
   ]);
 });
 

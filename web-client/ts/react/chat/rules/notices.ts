@@ -40,6 +40,8 @@ export interface ChatFacts {
     readonly error: Error | undefined;
   };
   readonly isEndedByApp: boolean;
+  /** Whether posts that the person had read have changed since her last post. */
+  readonly isContradicted: boolean;
 }
 
 /** Each `kind` but `error` is also the key of the notice's words. */
@@ -54,6 +56,8 @@ export type Notice =
         | "blocked"
         | "full"
         | "newer"
+        | "contradicted"
+        | "belowGap"
         | "opening"
         | "offline"
         | "paused";
@@ -90,6 +94,13 @@ function questions({ invitation, isBlocked, isFull }: ConversationSnapshot): Not
   return isFull ? [{ kind: "full" }] : [];
 }
 
+/** Why her next post would get a mark. She must learn that before she writes. */
+function markWarnings(facts: ChatFacts): Notice[] {
+  if (writingOf(facts) !== "open") return [];
+  if (facts.isContradicted) return [{ kind: "contradicted" }];
+  return facts.view.rows.some(({ followsGap }) => followsGap) ? [{ kind: "belowGap" }] : [];
+}
+
 /** Returns the notices of a chat, the most urgent first. */
 export function noticesOf(facts: ChatFacts): Notice[] {
   const { view, warnings, connection } = facts;
@@ -111,7 +122,7 @@ export function noticesOf(facts: ChatFacts): Notice[] {
   const asked = questions(view);
   const isExplained = error !== undefined || view.isLoading || view.isBlocked || view.isFull;
   const wait = isExplained ? undefined : waitNotice(facts);
-  return [...notices, ...asked, ...(wait === undefined ? [] : [wait])];
+  return [...notices, ...markWarnings(facts), ...asked, ...(wait === undefined ? [] : [wait])];
 }
 
 /** Whether the header offers to block the other of two people. An invitation has a button of its own. */
