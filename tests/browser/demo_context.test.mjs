@@ -6,8 +6,10 @@ import { after, describe, test } from "node:test";
 import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
 import { checkExport } from "../../target/client-package/dist/verify.js";
 import { AgentWindow } from "../support/browser.mjs";
+import { showsCertified } from "../support/chat_page.mjs";
 import { demoOf } from "../support/demo.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
+import { Liar } from "../support/liar.mjs";
 import { programsOf } from "../support/programs.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
@@ -58,6 +60,63 @@ describe("a post in the demo", () => {
       own.map(({ marks }) => marks[0]?.text.split(".")[0]),
       [undefined, "Written before message 3", undefined, "Written before message 6"],
     );
+  });
+
+  test("is marked if an offer was replaced before its first key, while another conversation was shown", async (t) => {
+    const buyer = await demoOf(suite).agent("buyer");
+    const address = `agent:${buyer.name}`;
+    const store = path.join(folder.path, "liar.db");
+    const liar = await Liar.open(t, { url: suite.deployment.url, name: "liar", store });
+    const certified = (count) => until("the posts", async () => (await liar.endpoint.history(address)).total === count);
+    await program("other");
+    await buyer.talkTo("liar");
+    await buyer.say("Hello");
+    await certified(1);
+    const [offer, question] = await liar.announce(address, ["I offer 5 million", "Do you accept?"]);
+    await buyer.sees("Do you accept?");
+    await buyer.talkTo("other");
+    await liar.certify(address, [{ ...offer, content: "I offer 3 million" }, question]);
+    await certified(3);
+
+    await buyer.talkTo("liar");
+    await buyer.holds(["Hello", "I offer 3 million", "Do you accept?"]);
+    const warning = buyer.page.getByText("Posts above have changed");
+    const wasWarned = await warning.isVisible();
+    await buyer.say("Yes");
+    await buyer.say("I meant the first offer");
+    await certified(5);
+    const { messages } = await checkExport(await liar.endpoint.export(address));
+    assert.deepEqual(
+      messages.slice(3).map(({ marks }) => marks[0]?.kind),
+      ["other-posts", undefined],
+    );
+    assert.deepEqual([wasWarned, await warning.isVisible()], [true, false]);
+    await buyer.page.locator(".conclave-alert", { hasText: "You wrote this after seeing other posts" }).waitFor();
+  });
+
+  test("quotes an offer with its price and number, and leads to it on an older page", async () => {
+    const reader = await demoOf(suite).agent("quoted");
+    const address = `agent:${reader.name}`;
+    const seller = await program("seller");
+    const offer = (price) => `${"On the terms that we have discussed. ".repeat(3)}I offer ${price} million`;
+    const { hash } = await seller.send(address, offer(3));
+    for (let count = 0; count < 55; count += 1) await seller.send(address, offer(5));
+    await seller.send(address, withContext("This one holds", { at: seller.now(), after: null, replyTo: hash }));
+    await reader.talkTo("seller");
+    const { page } = reader;
+    // Unread posts would be loaded at once.
+    await page.getByRole("button", { name: /new posts/ }).click();
+    await page.locator(".conclave-badge").waitFor({ state: "detached" });
+    await reader.say("Which?");
+    await showsCertified(page, "Which?");
+    await page.reload();
+    await page.getByRole("button", { name: "Show older posts" }).waitFor();
+
+    assert.equal(await page.locator(".conclave-quote").textContent(), `In reply to #1 seller${offer(3)}`);
+    await page.getByRole("button", { name: "In reply to #1" }).click();
+    const post = page.locator(".conclave-post:focus-within").filter({ has: page.getByText("#1", { exact: true }) });
+    const [box, frame] = await Promise.all([post.boundingBox(), page.getByRole("log").boundingBox()]);
+    assert.ok(box.y >= frame.y - 1 && box.y < frame.y + frame.height, "the post is on the screen");
   });
 
   test("shows when the backend got it, and another date only as its author's, in the reader's time zone", async () => {

@@ -63,7 +63,9 @@ describe("a chat on a small phone", () => {
 
   async function assertAllVisible() {
     for (const [seed, content] of posts.entries()) {
-      const seen = await page.locator(".conclave-post-text").nth(seed).evaluate(visibleText);
+      let seen = "";
+      for (const part of await page.locator(".conclave-post").nth(seed).locator(".conclave-post-text").all())
+        seen += await part.evaluate(visibleText);
       const signed = contentText(content).replace(/[\p{Zs}\t\r\n]/gu, "");
       assert.equal(seen, signed, `seed ${seed}: ${signed} looks like ${seen}`);
     }
@@ -74,7 +76,7 @@ describe("a chat on a small phone", () => {
   for (const [mistake, css] of Object.entries({
     "cuts off a long line": "main .conclave-post-text { white-space: pre }",
     "scrolls inside a post": "main .conclave-post-text { max-height: 4rem; overflow: auto }",
-    "covers a text": "main .conclave-post > details { position: relative; top: -2rem }",
+    "covers a text": "main .conclave-bubble + * { position: relative; top: -2rem }",
     "hides a text": "main .conclave-bubble { opacity: 0 }",
   })) {
     test(`that check fails for a chat that ${mistake}`, async (t) => {

@@ -189,7 +189,7 @@ export class AgentWindow {
     // A locator would load Playwright's large script into the page a second time, and needs more calls.
     return this.page.evaluate(() =>
       Array.from(document.querySelectorAll(".conclave-post"), (post) => ({
-        text: post.querySelector(".conclave-post-text")?.textContent,
+        text: Array.from(post.querySelectorAll(".conclave-post-text"), (part) => part.textContent).join("\n"),
         stage: post.getAttribute("data-status"),
       })),
     );

@@ -15,6 +15,7 @@ export { serve } from "./app/serve.js";
 export type * from "./agents/types.js";
 export { addressWith } from "./app/address_with.js";
 export { conversation, conversations } from "./app/conversations.js";
+export { ShownRows } from "./conversations/rules/shown_rows.js";
 export type * from "./conversations/types.js";
 export {
   acceptDevice,
@@ -34,4 +35,3 @@ export type { Device } from "./rules/users/device_list.js";
 export type { DeviceCheck, JudgedPost, Judgement } from "./users/rules/judgement.js";
 export type { ShownPart } from "./rules/content/text.js";
 export type { Disguise, PostDisplay, PostMark, Quotation } from "./rules/display/types.js";
-export { ShownRows } from "./conversations/rules/shown_rows.js";

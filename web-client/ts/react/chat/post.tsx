@@ -2,13 +2,12 @@
 import { memo, type ReactNode, useEffect, useRef, useState } from "react";
 import type { AgentAddress, Party } from "../../rules/types.js";
 import type { Row } from "../../conversations/rules/types.js";
-import { PostFile } from "./files.js";
+import { Display } from "./display.js";
 import { Avatar, Names } from "./names.js";
 import type { Presenter } from "./presenter.js";
-import { outcomeOf, type Relation, shortened, signersOf, timesOf } from "./rules/post.js";
+import { outcomeOf, signersOf, timesOf } from "./rules/post.js";
 import type { Scroller } from "./scroller.js";
 
-const QUOTE_LENGTH_MAX = 80;
 /** A larger group gets a count in place of circles. */
 const CIRCLES_MAX = 6;
 
@@ -19,7 +18,7 @@ export interface Signer {
   readonly isOwn: boolean;
 }
 
-interface PostProps extends Relation {
+interface PostProps {
   readonly row: Row;
   readonly isReplaced: boolean;
   /** Whether the post above has the same author. */
@@ -28,6 +27,7 @@ interface PostProps extends Relation {
   readonly isLast: boolean;
   readonly members: readonly Signer[];
   readonly scroller: Scroller | undefined;
+  readonly onGoTo: (hash: string) => void;
   readonly renderDetails: ((row: Row) => ReactNode) | undefined;
   readonly show: Presenter;
 }
@@ -78,7 +78,7 @@ function SignerCount({ kind, done, members, show }: SignerCountProps): ReactNode
 
 /** Each signature changes one row, and the others are not rendered again. */
 export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps): ReactNode {
-  const { row, repliedTo, continues, isLast, members, scroller, renderDetails, show } = props;
+  const { row, continues, isLast, members, scroller, renderDetails, show } = props;
   const { words } = show;
   const [isOpen, setIsOpen] = useState(false);
   const item = useRef<HTMLLIElement>(null);
@@ -86,7 +86,6 @@ export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps)
     if (isOpen && item.current) scroller?.reveal(item.current);
   }, [isOpen, scroller]);
   const { signed, stored } = signersOf(row);
-  const quoted = typeof repliedTo === "object" ? shortened(repliedTo.text, QUOTE_LENGTH_MAX) : undefined;
   // Screen readers announce new posts and the end of an own one, but not each signature.
   const live = row.mine && (row.status === "certified" || row.status === "failed") ? undefined : "off";
   return (
@@ -99,23 +98,8 @@ export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps)
     >
       <Avatar name={show.name(row.from)} />
       <div className="conclave-author">{row.mine ? words.you : <Names parties={[row.from]} show={show} />}</div>
-      <div className="conclave-bubble">
-        {repliedTo !== undefined && (
-          <p className="conclave-quote" dir="auto">
-            {words.inReplyTo(quoted)}
-          </p>
-        )}
-        <div className="conclave-post-text" dir="auto">
-          {row.text}
-        </div>
-        {/* Until a post is certified, a dishonest author can still replace its files. */}
-        {row.files.map((file, index) => (
-          <PostFile key={`${row.hash} ${index}`} file={file} show={show} />
-        ))}
-      </div>
-      {props.isCrossed && <p className="conclave-hint">{words.crossed}</p>}
+      <Display row={row} members={members} onGoTo={props.onGoTo} show={show} />
       {props.isReplaced && <p className="conclave-alert">{words.replaced}</p>}
-      {row.isRetired && <p className="conclave-caution">{words.fromRetired}</p>}
       <details onToggle={({ currentTarget }) => setIsOpen(currentTarget.open)}>
         <summary className="conclave-receipt" tabIndex={isLast ? 0 : -1}>
           <span>
@@ -124,6 +108,7 @@ export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps)
               {outcomeText(row, show)}
             </span>
           </span>
+          {row.entry && <span aria-live="off">{words.number(row.entry.position + 1)}</span>}
           <span className="conclave-steps" aria-live="off">
             <SignerCount kind="signed" done={signed} members={members} show={show} />
             <SignerCount kind="stored" done={stored} members={members} show={show} />

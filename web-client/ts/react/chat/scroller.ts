@@ -103,6 +103,16 @@ export class Scroller {
     this.#lastTop = element.scrollTop;
   }
 
+  /** Shows the post with this index, and gives it the keyboard's focus. */
+  goTo(index: number): void {
+    const post = this.#element.querySelectorAll(".conclave-post")[index];
+    if (post === undefined) return;
+    // Otherwise a page that has just been added would move the reader afterwards.
+    this.keepPlace();
+    post.querySelector<HTMLElement>(".conclave-receipt")?.focus({ preventScroll: true });
+    this.reveal(post);
+  }
+
   #onScroll(): void {
     const { scrollTop } = this.#element;
     // Only a move upwards ends following. The end also moves away when the list grows.

@@ -146,9 +146,21 @@ const POSTS = `
   background: color-mix(in srgb, var(--_text) 8%, var(--_background));
 }
 /* Without the clipping, stacked combining marks would paint over the rest of the page. */
-.conclave-post-text, .conclave-quote { overflow: hidden; white-space: pre-wrap; }
+.conclave-post-text, .conclave-quote > div { overflow: hidden; white-space: pre-wrap; }
 .conclave-post-text:empty { display: none; }
-.conclave-bubble > .conclave-quote { padding-inline-start: 0.5rem; border-inline-start: 2px solid; font-size: 0.875em; }
+.conclave-post-text[data-kind="data"] { padding: 0.25rem 0.5rem; border: 1px solid; border-radius: var(--_radius); font-family: ui-monospace, monospace; font-size: 0.8125em; }
+.conclave-bubble > .conclave-quote { margin: 0; padding: 0; padding-inline-start: 0.5rem; border: 0; border-inline-start: 2px solid; color: inherit; font-size: 0.875em; }
+.conclave-chat .conclave-quote > button {
+  display: flex; flex-wrap: wrap; gap: 0 0.5rem; align-items: center; justify-content: start; max-width: 100%; min-height: 1.5rem; margin: 0; padding: 0;
+  border: 0; outline-color: currentColor; outline-offset: 1px; background: none; color: inherit; font: inherit; text-align: start; cursor: pointer;
+}
+.conclave-quote .conclave-names { white-space: normal; }
+.conclave-quote .conclave-names small { border-color: inherit; color: inherit; }
+/* A quotation leads here. */
+.conclave-post:has(.conclave-receipt:focus) > .conclave-bubble { outline: 1px solid var(--_accent); outline-offset: 2px; }
+.conclave-post > [data-mark] { max-width: min(100%, 32rem); padding-top: 0.125rem; }
+.conclave-post > .conclave-alert { font-weight: 600; }
+.conclave-post[data-mine] > [data-mark] { text-align: end; }
 .conclave-bubble > .conclave-attachment { margin-inline: -0.375rem; }
 .conclave-bubble > .conclave-alert { color: inherit; }
 .conclave-post[data-mine] > .conclave-bubble {
@@ -176,6 +188,8 @@ const POSTS = `
 
 .conclave-chat .conclave-aside { margin-block: 0.75rem; color: var(--_quiet); font-size: 0.8125rem; text-align: center; }
 .conclave-chat .conclave-first-new { display: flex; gap: 0.5rem; align-items: center; margin-top: 0.5rem; color: var(--_danger); font-size: 0.75rem; font-weight: 600; }
+.conclave-chat .conclave-gap { display: flex; gap: 0.5rem; align-items: center; margin-block: 0.75rem; color: var(--_warning); font-size: 0.8125rem; }
+.conclave-gap::before, .conclave-gap::after { content: ""; flex: 1; border-top: 1px dashed; }
 .conclave-first-new::before { content: ""; flex: 1; border-top: 1px solid; }
 
 .conclave-attachment {

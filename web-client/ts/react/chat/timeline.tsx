@@ -1,4 +1,4 @@
-/** The scrolling part of a chat: its posts in their order, the button for older ones, and the marks of what is new. */
+/** The scrolling part of a chat: its posts in their order, the button for older ones, and the lines at a gap and above what is new. */
 import { Fragment, type KeyboardEvent, type ReactNode, useMemo } from "react";
 import type { AgentAddress } from "../../rules/types.js";
 import { partyOfMember } from "../../conversations/rules/membership.js";
@@ -6,8 +6,8 @@ import type { ConversationSnapshot, Row } from "../../conversations/rules/types.
 import type { ConversationActions } from "../../conversations/types.js";
 import { PostItem, type Signer } from "./post.js";
 import type { Presenter } from "./presenter.js";
-import { withRelations } from "./rules/post.js";
 import { Button } from "./task.js";
+import { useGoTo } from "./use_go_to.js";
 import type { ReadProgressState } from "./use_read_progress.js";
 
 interface TimelineProps {
@@ -28,22 +28,22 @@ export function Timeline({ own, view, progress, renderDetails, renderAfter, show
     return all.sort((one, other) => Number(other.isOwn) - Number(one.isOwn));
   }, [view.members, own]);
 
+  const goTo = useGoTo(view, scroller);
   const asides = rows.map((row) => renderAfter?.(row));
-  const related = useMemo(() => withRelations(rows), [rows]);
-  const items = related.map(({ row, repliedTo, isCrossed }, index) => {
+  const items = rows.map((row, index) => {
     const isFirstNew = row.key === progress.firstNew;
     return (
       <Fragment key={row.key}>
+        {row.followsGap && <li className="conclave-gap">{words.gap}</li>}
         {isFirstNew && <li className="conclave-first-new">{words.firstNew}</li>}
         <PostItem
           row={row}
-          repliedTo={repliedTo}
-          isCrossed={isCrossed}
           isReplaced={progress.isReplaced(row)}
-          continues={rows[index - 1]?.author === row.author && !isFirstNew && !asides[index - 1]}
+          continues={rows[index - 1]?.author === row.author && !isFirstNew && !row.followsGap && !asides[index - 1]}
           isLast={index === rows.length - 1}
           members={members}
           scroller={scroller}
+          onGoTo={goTo}
           renderDetails={renderDetails}
           show={show}
         />
@@ -56,11 +56,9 @@ export function Timeline({ own, view, progress, renderDetails, renderAfter, show
     const receipts = [...event.currentTarget.querySelectorAll<HTMLElement>(".conclave-receipt")];
     const step = { ArrowUp: -1, ArrowDown: 1 }[event.key];
     const at = receipts.findIndex((receipt) => receipt === event.target);
-    const next = step === undefined || at === -1 ? undefined : receipts[at + step];
-    if (next === undefined) return;
+    if (step === undefined || at === -1 || receipts[at + step] === undefined) return;
     event.preventDefault();
-    next.focus({ preventScroll: true });
-    scroller?.reveal(next.closest("li") ?? next);
+    scroller?.goTo(at + step);
   }
   // The pressed button may go.
   const andFocus = (act: () => void) => () => (scroller?.focus(), act());

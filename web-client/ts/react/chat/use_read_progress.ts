@@ -38,7 +38,10 @@ function useUnreadPages(view: ConversationSnapshot & ConversationActions): boole
   return isDue;
 }
 
-export function useReadProgress(view: ConversationSnapshot & ConversationActions, shownRows: ShownRows): ReadProgressState {
+export function useReadProgress(
+  view: ConversationSnapshot & ConversationActions,
+  shownRows: ShownRows,
+): ReadProgressState {
   const { rows, unread, markRead } = view;
   const isLoadingUnread = useUnreadPages(view);
   const [element, ref] = useState<HTMLElement | null>(null);

@@ -1,5 +1,6 @@
 /** An app must be able to translate its chat. So every word that `<Chat>` and `<ConversationList>` write is here, with its English default. */
 import { isAgent } from "../../rules/addresses.js";
+import type { Disguise, PostMark } from "../../rules/display/types.js";
 import type { Party } from "../../rules/types.js";
 import { ConclaveError, type ErrorCode } from "../../rules/errors.js";
 import { describeError } from "../../rules/util/foreign_error.js";
@@ -50,6 +51,8 @@ export interface ChatWords {
   readonly older: string;
   /** The line above the first unread post. */
   readonly firstNew: string;
+  /** The line in place of posts that are hidden, or not read yet. */
+  readonly gap: string;
   /** The button that scrolls to the newest post. */
   readonly newPosts: (count: number) => string;
 
@@ -73,10 +76,16 @@ export interface ChatWords {
   readonly storedBy: (names: string) => string;
   /** A time that is only the author's word. */
   readonly authorsDate: (time: string) => string;
-  /** Quotes the post that a reply answers. The `text` is missing if that post is not loaded. */
-  readonly inReplyTo: (text: string | undefined) => string;
-  /** Marks a post that is no answer to the one above it, by its author's word. The report on an export says so too. */
-  readonly crossed: string;
+  /** A certified post's number, which the report on an export gives it too. */
+  readonly number: (number: number) => string;
+  /** Names the post that a reply quotes, before its author's name. An uncertified post has no `number`. */
+  readonly inReplyTo: (number: number | undefined) => string;
+  /** Follows a quotation that lacks the end of its post. */
+  readonly shortened: string;
+  /** Stands in place of a quotation whose post is hidden, not loaded, or not above the reply. */
+  readonly replyNotShown: string;
+  /** Says why a post could be misread. What its author had seen is only that author's word, so blame no other member. */
+  readonly mark: (mark: PostMark, isOwn: boolean) => string;
   /** Warns that a dishonest author has replaced a text that the person had seen, before it was certified. */
   readonly replaced: string;
   /** Warns of a post from a retired or suspended device. */
@@ -90,7 +99,7 @@ export interface ChatWords {
   readonly send: string;
   /** The label of the button that chooses files. */
   readonly attach: string;
-  /** For a text of more than about 32,000 bytes. */
+  /** For a text of more than about 31,000 bytes. */
   readonly tooLong: string;
   /** Stands before the reason why a post was not stored, and marks its conversation in the list. */
   readonly notSent: string;
@@ -185,8 +194,42 @@ const ADVICE: Partial<Record<ErrorCode, string>> = {
   unauthenticated: "Your login is no longer accepted. Reload the page, and sign in again.",
 };
 
+const DISGUISES: Record<Disguise, string> = {
+  "hidden-text": "This has hidden characters, shown here between ⟨ and ⟩.",
+  "file-name": "A file here was sent under a name that could mislead. Check its ending before you open it.",
+  "look-alike": "This has letters that look like others. Check names and links.",
+  "swapped-numbers": "The numbers here may be shown in another order than they were written.",
+  "wide-gap": "This has a wide empty space. Read it to its end.",
+  "foreign-part": "This has data that another app may show differently.",
+  "false-file": "This has text that only looks like an attached file.",
+};
+
 function errorText(error: unknown): string {
   return (error instanceof ConclaveError && ADVICE[error.code]) || `That did not work: ${describeError(error)}`;
+}
+
+function markText(mark: PostMark, isOwn: boolean): string {
+  const wrote = isOwn ? "You wrote this" : "Its author says that this was written";
+  const post = (number: number | undefined, otherwise: string): string =>
+    number === undefined ? otherwise : `#${number}`;
+  switch (mark.kind) {
+    case "other-posts":
+      return `${wrote} after seeing other posts than those above. It may not be an answer to them.`;
+    case "missing":
+      return `${wrote} after seeing a post that is not here. It may not be an answer to those above.`;
+    case "crossed":
+      return `${wrote} without seeing ${post(mark.first, "all posts above")}${mark.first === mark.last ? "" : " and one or more later posts"}.`;
+    case "overtaking":
+      return `${wrote} after seeing ${post(mark.first, "a post")}, which now stands below it.`;
+    case "unchecked":
+      return "This page cannot check whether this was written after seeing the posts above.";
+    case "no-context":
+      return `This does not say what it answers. It may answer ${post(mark.meant, "an earlier post")}.`;
+    case "stray-reply":
+      return "This answers a post that is not above it.";
+    case "disguise":
+      return DISGUISES[mark.disguise];
+  }
 }
 
 /** The English words. Use them to say the same beside a chat, as in `CHAT_WORDS.error(error)`. */
@@ -215,6 +258,7 @@ export const CHAT_WORDS: ChatWords = {
     "The conversation begins here. The members sign and keep each post. Once it is certified, nobody can edit or delete it.",
   older: "Show older posts",
   firstNew: "New",
+  gap: "Posts are missing here",
   newPosts: (count) => (count === 1 ? "1 new post" : `${count} new posts`),
 
   sending: "Sending",
@@ -227,8 +271,11 @@ export const CHAT_WORDS: ChatWords = {
   stored: "Stored",
   storedBy: (names) => `Stored by ${names || "nobody yet"}`,
   authorsDate: (time) => `author’s date: ${time}`,
-  inReplyTo: (text) => (text === undefined ? "In reply to a post that is not shown" : `In reply to “${text}”`),
-  crossed: "By its author’s word, this was written without seeing the last post above.",
+  number: (number) => `#${number}`,
+  inReplyTo: (number) => `In reply to ${number === undefined ? "an uncertified post" : `#${number}`}`,
+  shortened: "Shortened here. Read the whole post.",
+  replyNotShown: "In reply to a post that is not shown",
+  mark: markText,
   replaced: "Its author has changed this post since you saw it. Read it again.",
   fromRetired: "This came from a device that is retired or suspended. Somebody else may have written it.",
 

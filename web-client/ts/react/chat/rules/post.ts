@@ -1,5 +1,4 @@
-/** What a chat says about one post besides its text: how far it is signed, which time to believe, and what it answers. Does no I/O. */
-import { type PostContext, readContext } from "../../../rules/content/read.js";
+/** What a chat says about one post besides its text: how far it is signed, and which time to believe. Does no I/O. */
 import type { AgentAddress } from "../../../rules/types.js";
 import type { ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
 
@@ -54,44 +53,6 @@ export function timesOf({ receivedAt, at, mine }: Pick<Row, "receivedAt" | "at" 
   if (receivedAt === undefined) return mine ? { time: at, claimed: undefined } : { time: undefined, claimed: at };
   const isOff = at !== undefined && Math.abs(at - receivedAt) > SAME_TIME_MS_MAX;
   return { time: receivedAt, claimed: isOff ? at : undefined };
-}
-
-/** How a post relates to the other rows. */
-export interface Relation {
-  /** A report names the post that a reply answers. So does a chat, unless that post stands right above. */
-  readonly repliedTo: Row | "not-shown" | undefined;
-  /**
-   * Whether the post says that its author had not seen the last post of another member above it. She could later deny that it answers
-   * that post, so the reader must know.
-   */
-  readonly isCrossed: boolean;
-}
-
-const contexts = /* @__PURE__ */ new WeakMap<Row, PostContext | undefined>();
-
-/** Parses each row only once. */
-function contextOf(row: Row): PostContext | undefined {
-  if (!contexts.has(row)) contexts.set(row, readContext(row.content));
-  return contexts.get(row);
-}
-
-/** Returns each row with its relation, in linear time. */
-export function withRelations(rows: readonly Row[]): (Relation & { readonly row: Row })[] {
-  const indexes = new Map<string | null, number>(rows.map(({ hash }, index) => [hash, index]));
-  const lastIndexOf = (hash: string | null): number => indexes.get(hash) ?? -1;
-  let lastOfAnother = -1;
-  return rows.map((row, index) => {
-    const { author, replyTo } = row;
-    const above = rows[index - 1];
-    if (above?.author !== author) lastOfAnother = index - 1;
-    const after = contextOf(row)?.after;
-    const isQuoted = replyTo !== undefined && replyTo !== above?.hash;
-    return {
-      row,
-      repliedTo: isQuoted ? (rows[lastIndexOf(replyTo)] ?? "not-shown") : undefined,
-      isCrossed: after !== undefined && lastIndexOf(after) < lastOfAnother,
-    };
-  });
 }
 
 /** The start of a text. It never ends inside a character. */

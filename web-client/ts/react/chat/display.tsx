@@ -1,0 +1,84 @@
+/** Draws what `displayOf` says that a post shows. It decides nothing about a post, so the chat agrees with the report on an export. */
+import type { ReactNode } from "react";
+import type { PostMark } from "../../rules/display/types.js";
+import type { AgentAddress, Party } from "../../rules/types.js";
+import type { Row } from "../../conversations/rules/types.js";
+import { PostFile } from "./files.js";
+import { Names } from "./names.js";
+import type { Presenter } from "./presenter.js";
+
+/** Honest posts cross every day. If that were an alert, people would learn to overlook alerts. */
+const MARK_CLASSES: Record<PostMark["kind"], string> = {
+  "other-posts": "conclave-alert",
+  missing: "conclave-alert",
+  overtaking: "conclave-caution",
+  "stray-reply": "conclave-caution",
+  disguise: "conclave-caution",
+  unchecked: "conclave-caution",
+  crossed: "conclave-hint",
+  "no-context": "conclave-hint",
+};
+
+interface DisplayProps {
+  readonly row: Row;
+  readonly members: readonly { readonly agent: AgentAddress; readonly party: Party; readonly isOwn: boolean }[];
+  /** Scrolls to the post with this hash. */
+  readonly onGoTo: (hash: string) => void;
+  readonly show: Presenter;
+}
+
+function Quote({ row: { quotation }, members, onGoTo, show }: DisplayProps): ReactNode {
+  const { words } = show;
+  if (quotation === "not-shown") return <p className="conclave-quote">{words.replyNotShown}</p>;
+  if (quotation === undefined || quotation.isRightAbove) return null;
+  const author = members.find(({ agent }) => agent === quotation.author);
+  return (
+    <blockquote className="conclave-quote">
+      <button type="button" onClick={() => onGoTo(quotation.hash)}>
+        <u>{words.inReplyTo(quotation.number)}</u>{" "}
+        {author?.isOwn ? <b>{words.you}</b> : <Names parties={[author?.party ?? quotation.author]} show={show} />}
+      </button>
+      <div dir="auto">{quotation.text}</div>
+      {quotation.isShortened && <strong>{words.shortened}</strong>}
+    </blockquote>
+  );
+}
+
+/** Everything that a member wrote stands inside the bubble, and the marks stand outside. So no text can imitate a mark. */
+export function Display(props: DisplayProps): ReactNode {
+  const { row, show } = props;
+  // Several disguises can have the same words.
+  const marks = new Map(row.marks.map((mark) => [show.words.mark(mark, row.mine), mark.kind]));
+  return (
+    <>
+      <div className="conclave-bubble">
+        <Quote {...props} />
+        {row.parts.map((part, index) =>
+          part.kind === "file" ? (
+            // Until a post is certified, a dishonest author can still replace its files.
+            <PostFile key={`${row.hash} ${index}`} file={part.file} show={show} />
+          ) : (
+            <div
+              key={index}
+              className="conclave-post-text"
+              data-kind={part.kind}
+              dir={part.kind === "data" ? "ltr" : "auto"}
+            >
+              {part.text}
+            </div>
+          ),
+        )}
+      </div>
+      {Array.from(marks, ([text, kind]) => (
+        <p key={text} className={MARK_CLASSES[kind]} data-mark={kind}>
+          {text}
+        </p>
+      ))}
+      {row.isRetired && (
+        <p className="conclave-caution" data-mark="retired">
+          {show.words.fromRetired}
+        </p>
+      )}
+    </>
+  );
+}
