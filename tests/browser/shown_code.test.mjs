@@ -257,7 +257,7 @@ describe("the code that we show", () => {
     const imports = `import { ConclaveProvider } from "@conclave/client/react"; import { Transcript } from "./Transcript.jsx";`;
     const transcript = `<ConclaveProvider ${props}><Transcript address="agent:bob" /></ConclaveProvider>`;
     await (await visitApp(context, "transcript", imports, transcript))
-      .getByText("agent:bob: hello (certified)")
+      .getByText("agent:bob (certified) #1hello")
       .waitFor();
     await inbox.getByText("1 unread").waitFor({ state: "hidden" });
     await choose(inbox);

@@ -1,7 +1,8 @@
 // A chat between two agents. The address names them: /?name=alice&to=bob
 
-import { Endpoint, markHidden } from "@conclave/client";
-import { conversation } from "@conclave/client/app";
+import { Endpoint } from "@conclave/client";
+import { conversation, ShownRows } from "@conclave/client/app";
+import { postItem } from "./post.js";
 
 const { name, to } = Object.fromEntries(new URLSearchParams(location.search));
 const element = (id) => document.getElementById(id);
@@ -60,17 +61,20 @@ function chat(endpoint) {
 
   // The view has the stored posts and the new ones, in every tab.
   const talk = conversation(endpoint, `agent:${to}`);
+  const shownRows = new ShownRows(endpoint.address);
   talk.subscribe(({ rows, hasOlder, error }) => {
     show(rows);
+    shownRows.see(rows);
+    element("changed").hidden = !shownRows.isContradictedBy(rows);
     element("older").hidden = !hasOlder;
     showPassing(error);
     talk.markRead().catch(showPassing);
   });
 
-  // A post says which rows were on the page when its author began to type, so nobody can slip another in before a "yes".
+  // A post says which rows its author had read when she began to type, so nobody can slip another in before a "yes".
   let shown = [];
   element("send").onbeforeinput = ({ target }) => {
-    if (target.value === "") shown = talk.get().rows;
+    if (target.value === "") shown = shownRows.forPost(talk.get().rows);
   };
   element("send").onsubmit = (event) => {
     event.preventDefault();
@@ -78,6 +82,7 @@ function chat(endpoint) {
     const field = event.target.elements.text;
     const text = field.value;
     field.value = "";
+    shownRows.answer(talk.get().rows);
     talk.send(text, { shown }).catch((error) => {
       // Nothing was stored, so the text goes back.
       field.value ||= text;
@@ -89,29 +94,11 @@ function chat(endpoint) {
   element("chat").hidden = false;
 }
 
-/** Until a post is certified, a dishonest author can still change it. Show it, but never act on it. */
 function show(rows) {
-  const items = rows.map(({ text, files, replyTo, mine, receivedAt, at, status }, index) => {
-    const item = document.createElement("li");
-    const note = document.createElement("small");
-    // `receivedAt` is the server's time. `at` is whatever date the sender gave.
-    const time = receivedAt ? timeText(receivedAt) : at && `${timeText(at)}${mine ? "" : ", by the sender's word"}`;
-    const state = status === "certified" ? status : `${status}, not final`;
-    // An export shows a post's files, and the post that it answers. So the page must too.
-    const attached = files.map((file) => `file ${markHidden(file.name)}`);
-    const answered = rows.find(({ hash }) => hash === replyTo)?.text.slice(0, 40) ?? "an earlier post";
-    const reply = replyTo && replyTo !== rows[index - 1]?.hash && `in reply to: ${answered}`;
-    note.textContent = [mine ? name : to, time, state, ...attached, reply].filter(Boolean).join(" · ");
-    item.className = `${mine ? "mine" : "theirs"} ${status}`;
-    item.append(text, note);
-    return item;
-  });
-  element("posts").replaceChildren(...items);
+  element("posts").replaceChildren(...rows.map(postItem));
   const newest = rows.findLast(({ mine }) => !mine)?.text ?? "";
   if (element("newest").textContent !== newest) element("newest").textContent = newest;
 }
-
-const timeText = (time) => new Date(time).toLocaleString([], { dateStyle: "short", timeStyle: "short" });
 
 async function save(talk) {
   const file = await talk.export();

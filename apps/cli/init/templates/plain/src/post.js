@@ -1,0 +1,47 @@
+// Draws one row. An export shows a post's parts, the post that it answers, and its marks. So the page must too.
+
+/** What an author had seen is only that author's word. */
+const MARKS = {
+  "other-posts": "By its author's word, this answers other posts than those above.",
+  missing: "By its author's word, this follows a post that is not here.",
+  crossed: "By its author's word, this was written without seeing all posts above.",
+  overtaking: "By its author's word, this was written after a post that stands below.",
+  unchecked: "This page cannot check which posts its author had seen.",
+  "no-context": "This may answer an earlier post than the one above.",
+  "stray-reply": "This answers a post that is not above it.",
+  disguise: "This has characters or parts that could mislead. Read it with care.",
+};
+
+function make(tag, className, ...children) {
+  const made = Object.assign(document.createElement(tag), { className });
+  made.append(...children.filter(Boolean));
+  return made;
+}
+
+const nameOf = (agent) => agent.replace("agent:", "");
+const timeText = (time) => new Date(time).toLocaleString([], { dateStyle: "short", timeStyle: "short" });
+
+function quote(quotation) {
+  if (quotation === "not-shown") return make("small", "", "In reply to a post that is not shown");
+  const { number, author, text, isShortened } = quotation;
+  const title = `In reply to ${number ? `#${number}` : "a post"} of ${nameOf(author)}${isShortened ? ", shortened here" : ""}`;
+  return make("blockquote", "", make("small", "", title), text);
+}
+
+/** Until a post is certified, a dishonest author can still change it. Show it, but never act on it. */
+export function postItem(row) {
+  const { author, mine, receivedAt, at, status, entry } = row;
+  // `receivedAt` is the server's time. `at` is whatever date the sender gave.
+  const time = receivedAt ? timeText(receivedAt) : at && `${timeText(at)}${mine ? "" : ", by the sender's word"}`;
+  const state = status === "certified" ? status : `${status}, not final`;
+  return make(
+    "li",
+    `${mine ? "mine" : "theirs"} ${status}`,
+    row.followsGap && make("mark", "", "Posts are missing above. If you write now, your post will be marked."),
+    row.quotation && quote(row.quotation),
+    ...row.parts.map(({ kind, text }) => make("div", kind, text)),
+    ...row.marks.map(({ kind }) => make("mark", kind, MARKS[kind])),
+    row.isRetired && make("mark", "retired", "This came from a retired or suspended device."),
+    make("small", "", [nameOf(author), time, entry && `#${entry.position + 1}`, state].filter(Boolean).join(" · ")),
+  );
+}
