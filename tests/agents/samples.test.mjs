@@ -172,6 +172,11 @@ const SCRIPTS = {
       await bob.send("agent:alice", "Agreed?");
       for await (const { message } of scope.endpoint.messages()) return agree(message);
     },
+    "function confirm": async (code, scope) => {
+      const confirm = (await stage.run(code, scope))("confirm");
+      const order = { address: bob.address, ...(await bob.send("agent:alice", "Ten chairs")) };
+      assert.deepEqual(await confirm(order), await confirm(order));
+    },
     signaturesNeeded: (code, scope) =>
       stage.runDuring(code, scope, async () => {
         await scope.endpoint.send("agent:bob", "Follow me");
@@ -224,9 +229,12 @@ const SCRIPTS = {
     "Time for the report": async (code) => {
       const call = await stage.startObject(
         "clock",
-        `import { AgentObject } from "@conclave/client/cloudflare"; class Sample extends AgentObject { ${code} }`,
+        `import { withContext } from "@conclave/client";
+        import { AgentObject } from "@conclave/client/cloudflare";
+        class Sample extends AgentObject { ${code} }`,
       );
-      await call("remind", "agent:bob", "monday");
+      const remind = () => call("remind", "agent:bob", "monday", null);
+      assert.deepEqual(await remind(), await remind());
       await hasText(bob, "agent:clock", "Time for the report");
     },
   },

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
+import { withContext } from "../../target/client-package/dist/node.js";
 import { Machine, send, texts } from "../support/machine.mjs";
 import { until } from "../support/until.mjs";
 
@@ -39,6 +40,32 @@ test("calls with one key make one post, from two processes and after both are ki
     await assert.rejects(callers[1].run(findSent, key), { name: "ConclaveError", code: "invalid-options" });
   }
   assert.deepEqual(await callers[0].run(texts, "agent:bob"), ["hello", "once"]);
+});
+
+test("a repeat that differs only in its context is the first post: at once, from two processes and after a crash", async () => {
+  const [fred, owner] = await Promise.all([machine.member("fred"), machine.member("erin")]);
+  const attached = await machine.member("erin");
+  const { hash } = await fred.run((endpoint) => endpoint.send("agent:erin", "Ten chairs?"));
+  const sendAll = (endpoint, [key, ...contents]) =>
+    Promise.all(contents.map((content) => endpoint.sendOnce("agent:fred", key, content)));
+  const yes = (at, more) => withContext("Yes", { at, after: hash, ...more });
+  const atOnce = await Promise.all([
+    owner.run(sendAll, ["reply", yes(1), yes(2)]),
+    attached.run(sendAll, ["reply", yes(3), yes(4)]),
+  ]);
+  await attached.kill();
+  await owner.kill();
+
+  const erin = await machine.member("erin");
+  const later = await erin.run(sendAll, ["reply", yes(5, { after: null }), yes(6, { replyTo: hash }), "Yes"]);
+  await erin.run(sendAll, ["bare", "Yes", yes(7)]);
+  // The long text fits into a post only without the first post's context.
+  for (const other of [withContext("No", { at: 8, after: hash }), "x".repeat(32_700)])
+    await assert.rejects(erin.run(sendAll, ["reply", other]), { code: "idempotency-conflict" });
+
+  const [, first, bare, ...more] = await erin.run(async (endpoint) => (await endpoint.history("agent:fred")).entries);
+  for (const sent of [...atOnce.flat(), ...later]) assert.deepEqual(sent, { postId: first.postId, hash: first.hash });
+  assert.deepEqual([bare.content, more], [[{ type: "text", text: "Yes" }], []]);
 });
 
 test("another process forgets a conversation with its keys, and its waiting send fails, also after a crash", async () => {

@@ -14,7 +14,7 @@ export type Reply = string | Content | undefined | void;
 /** One attempt to store a reply. */
 interface Attempt {
   readonly signal: AbortSignal;
-  /** Gets the post, if this attempt has stored it. */
+  /** Gets the post, once. */
   onStored(content: Content): void;
   /** Gets the error of a reply that can never be sent. */
   onDropped(error: unknown): void;
@@ -23,7 +23,7 @@ interface Attempt {
 export class Replier {
   readonly #endpoint: Endpoint;
   readonly #message: Message;
-  /** Plain JavaScript can return anything as a reply. It is `undefined` if there is none, or once it has been dropped. */
+  /** Plain JavaScript can return anything as a reply. It is `undefined` if there is none, or once it is stored or dropped. */
   #reply: unknown;
 
   constructor(endpoint: Endpoint, message: Message, reply: unknown) {
@@ -39,20 +39,19 @@ export class Replier {
       await this.#endpoint.pendingSends.prepare(() => this.#store(checked(this.#reply), attempt));
     } catch (error) {
       if (!hasCode(error, "content-invalid", "blocked", "forgotten")) throw error;
-      this.#reply = undefined;
       attempt.onDropped(error);
     }
+    this.#reply = undefined;
   }
 
   async #store(reply: string | Content, { signal, onStored }: Attempt): Promise<void> {
     const endpoint = this.#endpoint;
     const { address, hash } = this.#message;
-    if ((await endpoint.findSent(address, hash)) !== undefined) return;
     const hasContext = typeof reply !== "string" && readContext(reply) !== undefined;
     const at = await endpoint.checkedNow();
     const content = hasContext ? reply : withContext(reply, { at, after: hash, replyTo: hash });
     await endpoint.sendOnce(address, hash, content, { until: "stored", signal }).catch((thrown: unknown) => {
-      // Expected: another tab has replied first, and has written another time into its post.
+      // Expected: another tab has replied first, and its handler has returned other words.
       if (!hasCode(thrown, "idempotency-conflict")) throw thrown;
     });
     onStored(content);

@@ -286,6 +286,7 @@ export class Endpoint {
   /**
    * Like {@link Endpoint.send}, but safe to repeat: all calls with one `key` in one conversation make one post, from any tab and
    * after any restart. Each resolves with that post. A key has 1 to 256 bytes, and never leaves this agent's store.
+   * A call that differs only in its {@link withContext context}, even in `replyTo`, is a repeat. The post keeps its first context.
    *
    * @throws the errors of `send`. The code is `idempotency-conflict` if the key has a post with another content.
    */
@@ -302,7 +303,7 @@ export class Endpoint {
   /**
    * Returns the post that {@link Endpoint.sendOnce} has recorded under `key`, or `undefined`. Needs no network.
    *
-   * Call it before `sendOnce` if your content differs at each attempt, for example by its time. A key never expires.
+   * Call it before `sendOnce` if each attempt makes another text or uploads a file. A key never expires.
    *
    * @throws {@link ConclaveError} for an invalid address or key, or if the endpoint is closed.
    */

@@ -6,10 +6,11 @@ import { ConclaveError, hasCode, invalidOptions } from "../../rules/errors.js";
 import { errorFields } from "../../rules/log/line.js";
 import type { Log } from "../../rules/log/log.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
-import type { SendOptions, SentPost } from "../../rules/types.js";
+import type { Content, SendOptions, SentPost } from "../../rules/types.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { encodeContent, LONE_SURROGATE } from "../../rules/content/encode.js";
+import { readContext } from "../../rules/content/read.js";
 import type { PendingSends } from "./pending_sends.js";
 import type { KeyedPost } from "../../wasm/results.js";
 
@@ -38,11 +39,34 @@ export async function sendOnce(
 ): Promise<SentPost> {
   const post = postOf(to, content, options);
   const [address, json, postId, endsWhenStored] = post;
-  const call = (untilStored: boolean) =>
-    client.call("sendOnce", [address, json, postId, untilStored, keyOf(key)], options.signal);
-  // The key may have a post with another id, and then no event says that this send is stored. So it takes two calls.
-  const stored = pending.track(postId, () => call(true));
-  return logged(client.log, post, endsWhenStored ? stored : stored.then(() => call(false).catch(asPending)));
+  const call = (contentJson: string, untilStored: boolean) =>
+    client.call("sendOnce", [address, contentJson, postId, untilStored, keyOf(key)], options.signal);
+  const store = async (contentJson: string) => ({ contentJson, sent: await call(contentJson, true) });
+
+  // The engine compares whole contents, but each attempt has a new context. So offer it this content with the first post's context.
+  // A key's post never changes, so no other call can come in between.
+  const storeAsRepeat = async (refusal: unknown) => {
+    if (!hasCode(refusal, "idempotency-conflict")) throw refusal;
+    const first = await client.call("findSent", [address, keyOf(key)], options.signal);
+    if (first === undefined) throw refusal;
+    const repeat = withContextOf(JSON.parse(json) as Content, first.content);
+    return store(JSON.stringify(repeat)).catch((thrown: unknown) => {
+      // The first post is valid, so an invalid content is another one.
+      throw hasCode(thrown, "content-invalid") ? refusal : thrown;
+    });
+  };
+
+  // The key may have a post with another id, and then no event says that this send is stored. So waiting takes a second call.
+  const sending = pending
+    .track(postId, () => store(json).catch(storeAsRepeat))
+    .then(({ contentJson, sent }) => (endsWhenStored ? sent : call(contentJson, false).catch(asPending)));
+  return logged(client.log, post, sending);
+}
+
+/** Returns `content` with the context of `other`, or without one if `other` has none. */
+function withContextOf(content: Content, other: Content): Content {
+  const body = readContext(content) === undefined ? content : content.slice(0, -1);
+  return readContext(other) === undefined ? body : [...body, ...other.slice(-1)];
 }
 
 /** A `close` or a sign-out can come between the two calls of `sendOnce`. Their errors would say that nothing was stored. */
