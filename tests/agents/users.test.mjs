@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
-import { checkExport, reportText, verify } from "../../target/client-package/dist/verify.js";
+import { checkExport, reportText, timeText, verify } from "../../target/client-package/dist/verify.js";
 import {
   acceptDevice,
   addressWith,
@@ -484,6 +484,10 @@ test("two logins get a green export, whose first lines say that the same people 
     /It is the conversation of these two devices, and the same people may have others\. What was said on another/;
   assert.match(reportText(report).split("\n")[1], scope);
   assert.match((await checkExport(file)).summary, scope);
+  // This test has signed in as both, and nothing in the file can show that.
+  assert.match(reportText(report).split("\n")[1], /The names are only the server's word/);
+  for (const { user, issuedAt } of report.result.members)
+    assert.ok(report.summary.includes(`the device of ${user.slice("user:".length)} since ${timeText(issuedAt)}`));
 
   await ann.close();
   const { missing } = await laptop.export(ann.address, { confirm: true, within: 0 });

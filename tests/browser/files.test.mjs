@@ -125,7 +125,7 @@ describe("files", () => {
     await verdict("wrong-file", "a supplied file is in no message");
     await page.getByTestId("key").fill(await fingerprintOf(await seller.registryKey()));
     await page.keyboard.press("Enter");
-    await verdict("wrong-file", "It comes from the server that you expected");
+    await verdict("wrong-file", "The file comes from the server that you expected");
     assert.equal(await page.locator(".verdict.bad").count(), 1);
     assert.match(await page.getByTestId("post").textContent(), /named "contract.pdf"File 1: It was not supplied/);
     await assertAccessible(page);

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { test } from "node:test";
 import { calculateJwkThumbprintUri } from "jose";
-import { checkExport, fingerprintOf, reportText } from "../../target/client-package/dist/verify.js";
+import { checkExport, fingerprintOf, reportText, timeText } from "../../target/client-package/dist/verify.js";
 import { explainExport } from "../../target/client-package/dist/evidence/wording.js";
 import { compare } from "../../www/verify/comparison.ts";
 
@@ -126,6 +126,15 @@ test("the verdict begins with what is proved and by whom, and then says who has 
     headlineWith({ complete: others, posts: posts.with(-1, unsigned) }),
     /signed by buyer and courier, but not every/,
   );
+});
+
+test("the first lines of a green report say that the names are the server's word, and since when it knows each", async () => {
+  const report = await check(sample, { key });
+  const [, summary] = reportText(report).split("\n");
+  assert.equal(report.verdict, "verified");
+  assert.match(summary, /The names are only the server's word, and one person can be behind several/);
+  for (const { agent, issuedAt } of report.result.members)
+    assert.ok(summary.includes(`${agent.slice("agent:".length)} since ${timeText(issuedAt)}`), summary);
 });
 
 test("a date that contradicts another costs the colour, and a soft hyphen in a word does not", async () => {

@@ -27,6 +27,8 @@ function factsOf(file: string, report: Report) {
   return {
     verified: verdict === "verified",
     verdict,
+    headline,
+    summary,
     members: members.map(({ agent }) => agent),
     posts: posts.length,
     head,

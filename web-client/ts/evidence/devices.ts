@@ -7,6 +7,7 @@ import { idOf } from "../rules/addresses.js";
 import { isDevice } from "../rules/users/principal.js";
 import { timeText } from "../rules/content/text.js";
 import type { Finding } from "./finding.js";
+import { namesText } from "./names.js";
 import { isUnusual, userText } from "../rules/users/user_text.js";
 
 const userIdIn = ({ user }: Member): string | undefined => user && idOf(user);
@@ -15,6 +16,18 @@ function deviceText(member: Member): string {
   const userId = userIdIn(member);
   const whose = userId === undefined ? "a user whom the file does not name" : userText(userId);
   return `The server registered ${member.agent.slice("agent:".length)} on ${timeText(member.issuedAt)}, as a device of ${whose}.`;
+}
+
+/**
+ * Sentences for the report's first lines. Somebody who can sign in as two users can agree with himself, and his file is valid. The only
+ * sign of that may be a device that is younger than its user's real one.
+ */
+export function identityText(members: readonly Member[]): string {
+  const known = members.map(
+    (member) =>
+      `${isDevice(member) ? "the device of " : ""}${namesText([member], members)} since ${timeText(member.issuedAt)}`,
+  );
+  return `The names are only the server's word, and one person can be behind several. The server has known ${known.sort().join("; ")}.`;
 }
 
 /** A sentence for the report's first lines, because a reader could take the file for all that its people have said to each other. */

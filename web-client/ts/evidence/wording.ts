@@ -3,8 +3,8 @@
  * which the Registry is "the server" and a post is a "message". Start at `explainExport`.
  */
 import type { ExportProblem, ExportVerification, VerifiedExport } from "./verify.js";
-import { scopeText } from "./devices.js";
 import { isTidied } from "../rules/display/disguises.js";
+import { identityText, scopeText } from "./devices.js";
 import { type FileMatching, type ReportedFile, withoutFiles } from "./files.js";
 import type { Finding } from "./finding.js";
 import { findingsOf } from "./findings.js";
@@ -115,7 +115,7 @@ function repairRemarks(repairs: Iterable<Repair>): string[] {
 /** The last sentence of a valid file's summary. */
 const trustText = (isKeyTrusted: boolean): string =>
   isKeyTrusted
-    ? "It comes from the server that you expected."
+    ? "The file comes from the server that you expected."
     : "Compare the fingerprint, a short code that identifies the server. Until then, anybody could have made this file.";
 
 function technicalText(line: number, reason: string): string {
@@ -163,7 +163,13 @@ export function explainExport(
   const end = findings.find(({ topic, support }) => topic === "completeness" && support === "full");
   return {
     headline: `${provenText(result, isKeyTrusted)}${doubt === undefined ? "" : `, but ${doubt}`}`,
-    summary: [contents, scopeText(members), isKeyTrusted && end && `${end.answer}.`, trustText(isKeyTrusted)]
+    summary: [
+      contents,
+      scopeText(members),
+      identityText(members),
+      isKeyTrusted && end && `${end.answer}.`,
+      trustText(isKeyTrusted),
+    ]
       .filter(Boolean)
       .join(" "),
     remarks: [
