@@ -176,7 +176,7 @@ test("a post of `conclave-agent` has the deployment's time just after the local 
   await author.send(address, "hello");
   const { now } = Date;
   t.mock.method(Date, "now", () => now() + 2 * HOUR_MS);
-  const { context } = readContent(await new Shown().withContext(author, address, [{ type: "text", text: "again" }]));
+  const context = await new Shown().context(author, address);
   assert.equal(Math.round(Math.abs(context.at - now()) / HOUR_MS), 0);
 });
 

@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
+import { serve } from "../../target/client-package/dist/app.js";
+import { Endpoint, readContent, withContext } from "../../target/client-package/dist/node.js";
 import { checkExport, reportText } from "../../target/client-package/dist/verify.js";
 import * as withholdSignature from "../support/attacks/withhold_signature.mjs";
 import { AGENT, Machine } from "../support/machine.mjs";
@@ -111,6 +112,56 @@ test("a plain yes is marked if a post stands between it and the last one that it
   assert.deepEqual([report.verdict, weak(report)], ["partial", ["order"]]);
   assert.deepEqual(marks(report), ["", "", "Written before message 2. That is bob-2's own word.", ""]);
 });
+
+test("a command or a model that was handed only a later message does not claim the one above it", async (t) => {
+  const [mallory, bob] = await open(t, "mallory-8", "bob-8");
+  const offer = await say(mallory, bob.address, "I offer 5 million", null);
+  await machine.command("bob-8", "wait");
+  await say(mallory, bob.address, "Correction: 3 million", null);
+  // A result has room for this post alone.
+  const question = await say(mallory, bob.address, "Do you accept? ".repeat(2_170), null);
+  await until("the question", async () => (await bob.history(mallory.address)).total === 3);
+  const claimed = async () => readContent((await bob.history(mallory.address)).entries.at(-1).content).context.after;
+
+  await machine.command("bob-8", "history", "mallory-8", "--limit", "1");
+  await machine.command("bob-8", "send", "mallory-8", "Yes");
+  assert.equal(await claimed(), offer.hash);
+
+  const server = { command: process.execPath, args: [AGENT, "mcp", "--name", "bob-8"], env: machine.env };
+  const { call } = await connect(t, server, REVISIONS["2026-07-28"]);
+  assert.equal((await call("history", { address: mallory.address, before: 3 })).posts.length, 1);
+  await call("send", { to: mallory.address, text: "Yes" });
+  assert.equal(await claimed(), offer.hash);
+  await call("history", { address: mallory.address, before: 2 });
+  await call("send", { to: mallory.address, text: "No" });
+  assert.equal(await claimed(), question.hash);
+});
+
+for (const skipped of ["blocked", "held"]) {
+  test(`a reply of \`serve\` below a ${skipped} member's post is marked`, async (t) => {
+    const [ann, bot, eve] = await open(t, ...["ann", "bot", "eve"].map((name) => `${name}-${skipped}`));
+    const group = `group:${ann.name},${bot.name},${eve.name}`;
+    const serveOne = () => {
+      const stop = new AbortController();
+      return serve(bot, () => "Yes", {
+        admits: ({ message }) => message.author !== eve.address,
+        onEvent: ({ kind }) => kind === "acknowledged" && stop.abort(),
+        signal: stop.signal,
+      });
+    };
+    const { hash } = await say(eve, group, INVOICE, null);
+    // Another run of `serve` skips the post.
+    if (skipped === "blocked") await bot.block(eve.address).then(serveOne);
+    await say(ann, group, "Agreed?", hash);
+    await serveOne();
+    await until("the reply", async () => (await ann.history(group)).total === 3);
+    const { messages } = await check(await exported(ann, group, false));
+    assert.deepEqual(
+      messages.map(({ marks }) => marks.length),
+      [0, 0, 1],
+    );
+  });
+}
 
 test("a plain yes without a context is never green, and the report says once what the order does not show", async (t) => {
   const [mallory, bob] = await open(t, "mallory-3", "bob-3");

@@ -4,7 +4,7 @@ import { createRequire } from "node:module";
 import path from "node:path";
 import process from "node:process";
 import { addAbortSignal } from "node:stream";
-import { contentText, type Delivery, type Endpoint, markedJson } from "@conclave/client";
+import { contentText, type Delivery, type Endpoint, markedJson, withContext } from "@conclave/client";
 import { EXIT_BY_VERDICT, fingerprintOf } from "@conclave/client/verify";
 import { Command, Option } from "commander";
 import { toAddress, toAgent } from "./addresses.js";
@@ -193,12 +193,15 @@ function addMessages(program: Command, { signal, options, allowlist, shown, prin
           text: string | undefined,
           { data, file = [], timeout }: { data?: string; file?: string[]; timeout: number },
         ) => {
+          const words =
+            text === "-" ? (await Input.read(addAbortSignal(signal, process.stdin))).text("standard input") : text;
+          const context = await shown().context(endpoint, toAddress(to));
           const content = toContent(
-            text === "-" ? (await Input.read(addAbortSignal(signal, process.stdin))).text("standard input") : text,
+            words,
             data === undefined ? undefined : exactJson("--data", data),
             await attachFiles(endpoint, Folder.forCommand(options().files), file, signal),
           );
-          const post = await shown().withContext(endpoint, toAddress(to), content);
+          const post = withContext(content, context);
           const sent = await operations.send(endpoint, allowlist(), toAddress(to), post, timeout * 1000);
           if (sent.status === "certified") return print(sent, `certified ${sent.postId}`);
           process.exitCode = EXIT.timeout;
@@ -234,13 +237,13 @@ function addMessages(program: Command, { signal, options, allowlist, shown, prin
             : await operations.receive(endpoint, allowlist(), filter, 1, until)) {
             const view = messageView(delivery);
             const heading = `${view.sender}${view.known ? "" : " (stranger)"}${view.address === view.sender ? "" : ` in ${view.address}`}`;
-            await shown().note(endpoint, [view]);
             await print(
               view,
               postText(heading, { text: contentText(delivery.message.content) }),
               ...fileLines(delivery.message),
               ...(acknowledge ? [] : [`id: ${view.id}`]),
             );
+            await shown().note(endpoint, view.address, [delivery.message]);
             if (acknowledge) await delivery.acknowledge();
             if (!follow) return;
           }
@@ -293,8 +296,8 @@ function addHistory(program: Command, context: Context): void {
           limit,
           before,
         );
-        if (before === undefined) await operations.noteHistory(endpoint, shown(), toAddress(address), entries);
         await print(page, ...historyLines(entries, retired));
+        await shown().note(endpoint, toAddress(address), entries);
       }),
     );
 

@@ -7,14 +7,12 @@ import {
   type Endpoint,
   type LimitEvent,
   markHidden,
-  type Post,
   ConclaveError,
 } from "@conclave/client";
 import { judgePost } from "@conclave/client/app";
 import { isUser, toAddress, toAgent } from "./addresses.js";
 import type { Allowlist } from "./allowlist.js";
 import { logFailure } from "./log.js";
-import type { Shown } from "./shown.js";
 import { contentView } from "./views.js";
 
 /** How long a report waits for the first connection. */
@@ -260,17 +258,6 @@ export async function history(
 function canonical({ name }: Endpoint, address: Address): Address {
   if (!address.startsWith("group:")) return address;
   return `group:${[...new Set([name, ...address.slice("group:".length).split(",")])].sort().join()}`;
-}
-
-/** Notes the newest post of another member as shown. `posts` is the end of a history, and is handed out. */
-export function noteHistory(
-  endpoint: Endpoint,
-  shown: Shown,
-  address: Address,
-  posts: readonly Pick<Post, "author" | "hash">[],
-) {
-  const newest = posts.findLast(({ author }) => author !== endpoint.address);
-  return shown.note(endpoint, newest === undefined ? [] : [{ address, hash: newest.hash }]);
 }
 
 /** Registered agents whose name contains `query`. An exact match is found however many agents there are. */

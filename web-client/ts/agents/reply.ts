@@ -23,25 +23,36 @@ interface Attempt {
 export class Replier {
   readonly #endpoint: Endpoint;
   readonly #message: Message;
-  /** Plain JavaScript can return anything as a reply. It is `undefined` if there is none, or once it is stored or dropped. */
-  #reply: unknown;
+  /** Plain JavaScript can return anything as a reply. */
+  readonly #reply: unknown;
+  /** Whether the handler has missed a post above the message. The reply then names its message, but claims to follow no post. */
+  readonly #followsGap: boolean;
+  /** It is `none` if the handler has returned nothing, or its reply was dropped. */
+  #state: "none" | "unsent" | "stored";
 
-  constructor(endpoint: Endpoint, message: Message, reply: unknown) {
+  constructor(endpoint: Endpoint, message: Message, reply: unknown, { followsGap }: { readonly followsGap: boolean }) {
     this.#endpoint = endpoint;
     this.#message = message;
     this.#reply = reply;
+    this.#followsGap = followsGap;
+    this.#state = reply === undefined ? "none" : "unsent";
+  }
+
+  get hasAdmittedGap(): boolean {
+    return this.#followsGap && this.#state === "stored";
   }
 
   /** Safe to repeat. It throws if a later attempt may succeed. */
   async send(attempt: Attempt): Promise<void> {
-    if (this.#reply === undefined) return;
+    if (this.#state !== "unsent") return;
     try {
       await this.#endpoint.pendingSends.prepare(() => this.#store(checked(this.#reply), attempt));
+      this.#state = "stored";
     } catch (error) {
       if (!hasCode(error, "content-invalid", "blocked", "forgotten")) throw error;
+      this.#state = "none";
       attempt.onDropped(error);
     }
-    this.#reply = undefined;
   }
 
   async #store(reply: string | Content, { signal, onStored }: Attempt): Promise<void> {
@@ -49,7 +60,8 @@ export class Replier {
     const { address, hash } = this.#message;
     const hasContext = typeof reply !== "string" && readContext(reply) !== undefined;
     const at = await endpoint.checkedNow();
-    const content = hasContext ? reply : withContext(reply, { at, after: hash, replyTo: hash });
+    const after = this.#followsGap ? null : hash;
+    const content = hasContext ? reply : withContext(reply, { at, after, replyTo: hash });
     await endpoint.sendOnce(address, hash, content, { until: "stored", signal }).catch((thrown: unknown) => {
       // Expected: another tab has replied first, and its handler has returned other words.
       if (!hasCode(thrown, "idempotency-conflict")) throw thrown;

@@ -17,6 +17,7 @@ import { abortable, linkedController } from "../rules/util/abort.js";
 import type { PostReader } from "../endpoint/posts/reader.js";
 import { userOfKey } from "../users/directory.js";
 import type { Judge } from "../users/judge.js";
+import { Gaps } from "./gaps.js";
 import { Replier } from "./reply.js";
 import { type Job, type Rank, type MessageStep, FairScheduler } from "./rules/fair_scheduler.js";
 import type { MessageHandler, ServeEvent, ServeOptions } from "./types.js";
@@ -74,6 +75,7 @@ export class Server {
   readonly #endpoint: Endpoint;
   readonly #judge: Judge;
   readonly #reader: PostReader;
+  readonly #gaps: Gaps;
   /** The conversations in which a reply waits, because they have too many uncertified posts. */
   readonly #full = new Set<string>();
   readonly #handler: MessageHandler;
@@ -88,6 +90,7 @@ export class Server {
     this.#endpoint = endpoint;
     this.#judge = judge;
     this.#reader = reader;
+    this.#gaps = new Gaps(endpoint.values);
     this.#handler = handler;
     this.#options = options;
     this.#scheduler = new FairScheduler(options.concurrency ?? 1, options.firstRetryMs ?? FIRST_RETRY_MS);
@@ -189,7 +192,7 @@ export class Server {
     if (delivery === undefined) return "done";
     const { standing, message, acknowledge } = delivery;
     const { id, sender } = work;
-    if (standing === "blocked") return end(work, { acknowledge });
+    if (standing === "blocked") return this.#skip(work, acknowledge);
     if (this.#options.admits?.({ message, standing }) === false) return "hold";
     // The name may now belong to someone else, and a handler that trusts names would not notice.
     if (standing !== "known" && endpoint.state.keyChanges.some(({ address }) => address === sender))
@@ -206,6 +209,12 @@ export class Server {
       return refusal === undefined ? "handle" : this.#hold(work, refusal);
     }
     this.#emit(work, { kind: "dropped", id, sender, error: new Error(`${sender} is a ${device} device`) });
+    return this.#skip(work, acknowledge);
+  }
+
+  /** Ends a message that the handler will never get. */
+  async #skip(work: Work, acknowledge: () => Promise<void>): Promise<Next> {
+    await this.#gaps.open(work);
     return end(work, { acknowledge });
   }
 
@@ -220,9 +229,10 @@ export class Server {
     const stored = isUser(from) ? await this.#judge.check(message.address, message, Infinity) : undefined;
     if (stored !== undefined && stored.device !== "ok") return "check";
 
+    const followsGap = this.#scheduler.isOvertaking(work) || (await this.#gaps.isOpen(work));
     endpoint.log.debug("handler called", { conversation: message.address, post: work.post });
     const reply = await this.#withTimeout(async (signal) => this.#handler(message, { id, from, standing, signal }));
-    return end(work, { acknowledge, replier: new Replier(endpoint, message, reply) });
+    return end(work, { acknowledge, replier: new Replier(endpoint, message, reply, { followsGap }) });
   }
 
   /** A handler may never return, so this rejects at the deadline even if `handle` ignores its signal. */
@@ -251,6 +261,7 @@ export class Server {
         "hold-for-device",
       );
     }
+    if (ending?.replier?.hasAdmittedGap) await this.#gaps.close(work);
     if (ending !== undefined) await this.#reader.acknowledge(ending);
     return "done";
   }

@@ -1,6 +1,6 @@
 /** The MCP tools. Their descriptions are all that a model knows about Conclave. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Endpoint, type JsonValue, markedJson } from "@conclave/client";
+import { type Endpoint, type JsonValue, markedJson, withContext } from "@conclave/client";
 import type { McpServer } from "@modelcontextprotocol/server";
 import * as z from "zod";
 import { toAddress } from "../addresses.js";
@@ -122,9 +122,10 @@ export function registerTools(
       ...((folder && { files }) as { files: typeof files }),
     },
     async (endpoint, { to, text, data, files: names = [] }, signal) => {
+      const context = await shown.context(endpoint, toAddress(to));
       const attached = folder && (await attachFiles(endpoint, folder, names, signal));
       const content = toContent(text, data === "" ? null : (data as JsonValue | undefined), attached);
-      const post = await shown.withContext(endpoint, toAddress(to), content);
+      const post = withContext(content, context);
       return operations.send(endpoint, allowlist, toAddress(to), post, SEND_WAIT_MS);
     },
   );
@@ -148,8 +149,11 @@ export function registerTools(
         .receive(endpoint, allowlist, { from: from || undefined, knownOnly: known_only }, limit, end.signal)
         .finally(() => clearTimeout(timer));
       const messages = fitting(deliveries.map(messageView));
-      session.remember(deliveries.slice(0, messages.length));
-      await shown.note(endpoint, messages);
+      const handedOut = deliveries.slice(0, messages.length);
+      // The result of a cancelled call reaches no model.
+      signal.throwIfAborted();
+      session.remember(handedOut);
+      for (const { message } of handedOut) await shown.note(endpoint, message.address, [message]);
       return { notice: UNTRUSTED, messages };
     },
   );
@@ -188,7 +192,7 @@ export function registerTools(
       limit: count(20, 100),
       before: z.int().min(0).optional().describe("A `position`, to read the messages before it."),
     },
-    async (endpoint, input) => {
+    async (endpoint, input, signal) => {
       const { total, posts } = await operations.history(
         endpoint,
         allowlist,
@@ -197,7 +201,8 @@ export function registerTools(
         input.before,
       );
       const newest = fitting(posts.reverse()).reverse();
-      if (input.before === undefined) await operations.noteHistory(endpoint, shown, toAddress(input.address), newest);
+      signal.throwIfAborted();
+      await shown.note(endpoint, toAddress(input.address), newest);
       return { notice: UNTRUSTED, total, posts: newest };
     },
   );

@@ -25,7 +25,7 @@ export interface Serving {
 export function serveWith(endpoint: Endpoint, handler: Handler, serving: Serving): Promise<void> {
   const { reply, allowlist, shown, log, ...options } = serving;
   const handle: MessageHandler = async (message, { id, standing, signal }) => {
-    await shown.note(endpoint, [message]);
+    await shown.note(endpoint, message.address, [message]);
     const output = await handler(messageView({ id, standing, message }), signal);
     if (!reply) return undefined;
     // The program has succeeded, so a reply that cannot be sent must not run it again.

@@ -193,6 +193,11 @@ export class FairScheduler<T extends Job> {
     for (const flow of this.#delayed.items()) if (flow.phase.kind === "held") this.#resume(flow);
   }
 
+  /** Whether an earlier message of this job's conversation is still queued, because it has failed or is held. */
+  isOvertaking({ conversation, sequence }: T): boolean {
+    return [...(this.#conversations.get(conversation)?.values() ?? [])].some(({ first }) => first.sequence < sequence);
+  }
+
   /** When the next failed or held message is due; `Infinity` if there is none. */
   get dueAt(): number {
     return this.#delayed.firstKey;
