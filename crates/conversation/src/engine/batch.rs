@@ -45,6 +45,11 @@ impl Batch {
         }
         self.step.effects.extend(step.effects);
         self.step.arrivals.extend(step.arrivals);
+        for advance in step.advances {
+            let advances = &mut self.step.advances;
+            advances.retain(|earlier| earlier.conversation_id != advance.conversation_id);
+            advances.push(advance);
+        }
     }
 
     /// Makes the next [`end`](Self::end) defer nothing. Call it when [`TimerId::Commit`] fires, when the host reads the

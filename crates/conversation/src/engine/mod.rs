@@ -83,7 +83,7 @@ pub use batch::Batch;
 pub use contacts::{ContactView, PendingInvitation, PushReceiver, PushTopic, Standing};
 pub use history::SignedHeads;
 pub use io::{
-    Accept, AcknowledgeError, Arrival, AttemptId, CacheEvent, CacheInput, Choice, Context,
+    Accept, AcknowledgeError, Advance, Arrival, AttemptId, CacheEvent, CacheInput, Choice, Context,
     ConversationStatus, Corruption, Delivered, DeliveredMessage, Delivery, Effect, Fatal, Feed, Ignored,
     Input, Local, OpenError, Policy, ReadId, RecoveryPhase, RecoveryReason, RecoveryState, RequestId,
     RouterFault, RouterKind, SendError, SendKey, SendMode, SendOutcome, SendRequest, SentPost, ShellState,
@@ -92,7 +92,7 @@ pub use io::{
 pub use lazy::ScrubCursor;
 pub use notices::OpenPost;
 pub use protocol::{ConversationView, LockedPost};
-pub use queries::{Activity, MemoryUse, Work};
+pub use queries::{Activity, Awaited, MemoryUse, Work};
 pub use startup::{EarlyPlan, EarlyReader, EarlyStart, Startup, admit_outbox};
 
 /// One agent's side of all its conversations.

@@ -350,7 +350,7 @@ fn an_author_that_splits_the_locks_stalls_its_head_and_nothing_else() {
         .map(|member| locked(&world, &everyone, member).expect("a lock"))
         .collect();
     assert_eq!(locks.len(), 3, "the locks are split");
-    // With split locks, the stall lists the missing signers and reports that another member's proposal is first.
+    // With split locks, the stall names the author, who has not signed, and reports that another member's proposal is first.
     let stall = |world: &World| {
         let engine = world.members[0].engine.as_ref().expect("an engine");
         engine.stall(everyone.conversation_id())
@@ -360,8 +360,7 @@ fn an_author_that_splits_the_locks_stalls_its_head_and_nothing_else() {
         (reported.waiting_for, reported.behind_another),
         (WaitingFor::Signatures, true)
     );
-    let others: Vec<_> = [1, 2, DEVIANT].map(|member| world.members[member].id()).into();
-    assert!(reported.members.len() == 3 && others.iter().all(|other| reported.members.contains(other)));
+    assert_eq!(reported.members, [world.members[DEVIANT].id()]);
     assert!(!world.members[0].sent.contains_key(&stalled));
     assert_eq!(world.chain(0, &everyone).len(), 1);
     let elsewhere = world.send(0, &trio, "elsewhere");

@@ -4,6 +4,7 @@ mod admitting;
 mod answer_budgets;
 mod answering;
 mod authoring;
+mod awaited;
 mod batches;
 mod beginnings;
 mod broadcasts;

@@ -13,7 +13,8 @@ use crate::engine::protocol::{Conversation, Shared};
 impl Engine {
     /// Applies at most one record from the envelopes behind `delivered`. Call it before `delivered` is handled.
     ///
-    /// Strangers get no look-ahead, because their envelopes are paced and their posts counted one by one.
+    /// Strangers get no look-ahead, because their envelopes are paced and their posts counted one by one. A lazy engine
+    /// has none either: its app may judge a post by its arrival, and a record that is applied early has no such time.
     pub(crate) fn look_ahead(
         &mut self,
         delivered: &Delivered,
@@ -23,7 +24,8 @@ impl Engine {
         let feed @ Feed::Conversation(id) = delivered.feed else {
             return;
         };
-        if self.reading(feed) != Some(delivered.reading)
+        if self.is_lazy()
+            || self.reading(feed) != Some(delivered.reading)
             || self.shared.instance() != Some(delivered.router_instance_id)
         {
             return;

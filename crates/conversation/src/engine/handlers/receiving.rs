@@ -9,7 +9,9 @@ use crate::binding::{
 use crate::engine::Engine;
 use crate::engine::contacts::full_member;
 use crate::engine::feeds::Opened;
-use crate::engine::io::{Accept, Arrival, Delivered, Effect, Feed, Ignored, RouterKind, StepBuilder};
+use crate::engine::io::{
+    Accept, Advance, Arrival, Delivered, Effect, Feed, Ignored, RouterKind, StepBuilder,
+};
 use crate::engine::protocol::{Conversation, proves_other_use};
 use crate::engine::run::Touched;
 use crate::engine::topics::Watched;
@@ -102,6 +104,7 @@ impl Engine {
         }
         self.wake(&id, builder);
         let before = builder.step.transitions.len();
+        let progress = self.conversations.get(&id).map(Conversation::progress);
         let mut is_recovered = self.conversations.get(&id).map(Conversation::is_recovered);
         let taken = match content {
             TopicContent::Messages(messages) => {
@@ -117,6 +120,12 @@ impl Engine {
             }
             TopicContent::Invitation(invitation) => self.on_direct_invitation(id, &invitation, builder),
         };
+        if self.conversations.get(&id).map(Conversation::progress) != progress {
+            builder.step.advances.push(Advance {
+                conversation_id: id,
+                router_ms: delivered.router_ms,
+            });
+        }
         if taken == Err(Ignored::NoRoom) {
             self.feeds.put_back(delivered, builder);
             return taken;

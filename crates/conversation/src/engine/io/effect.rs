@@ -31,6 +31,18 @@ pub struct Step {
     pub is_behind: bool,
     /// The posts of other members that `transitions` store for the first time, if they came from their own authors.
     pub arrivals: Vec<Arrival>,
+    /// The last advance of each conversation that an envelope has advanced.
+    pub advances: Vec<Advance>,
+}
+
+/// When the Router stored an envelope that made this member lock, stage or certify a post. The wait for the next step
+/// begins then.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Advance {
+    /// The conversation.
+    pub conversation_id: ConversationId,
+    /// In milliseconds since the epoch, by the Router's clock.
+    pub router_ms: u64,
 }
 
 /// When the Router stored the notice or the proposal with which a post's author first showed it to this member.
@@ -243,7 +255,7 @@ pub enum WaitingFor {
 pub struct Stall {
     /// The kind of message that is missing.
     pub waiting_for: WaitingFor,
-    /// The members whose message is missing, sorted by id.
+    /// The members whose message is missing, sorted by id. An author that has not signed its own proposal is listed alone.
     pub members: Vec<AgentId>,
     /// Whether a local post waits behind another member's post.
     pub behind_another: bool,

@@ -16,7 +16,7 @@ mod unread;
 
 pub use cache::{CacheEvent, CacheInput, ShellState};
 pub use effect::{
-    Arrival, ConversationStatus, DeliveredMessage, Delivery, Effect, RecoveryPhase, RecoveryReason,
+    Advance, Arrival, ConversationStatus, DeliveredMessage, Delivery, Effect, RecoveryPhase, RecoveryReason,
     RecoveryState, SendMode, SentPost, Stage, Stall, Step, Transmit, WaitingFor,
 };
 pub use error::{AcknowledgeError, Corruption, Fatal, OpenError, RouterFault, SendError};

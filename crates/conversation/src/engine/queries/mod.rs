@@ -1,6 +1,7 @@
 //! Answers the shell's questions, each from the part that knows. None of them makes a step.
 
 mod activity;
+mod awaited;
 mod memory_use;
 
 use conclave_crypto::{AgentId, RouterInstanceId};
@@ -20,6 +21,7 @@ use crate::store::Snapshot;
 use crate::values::{CertifiedRecord, ConversationId, PostId, PostIntent, PostIntentHash};
 
 pub use self::activity::Activity;
+pub use self::awaited::Awaited;
 pub use self::memory_use::{MemoryUse, Work};
 
 impl Engine {

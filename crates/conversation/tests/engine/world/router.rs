@@ -30,7 +30,7 @@ pub(crate) struct Router {
     pub(crate) instance: RouterInstanceId,
     pub(crate) log: Vec<Ordered>,
     /// The world's time when an engine last ran.
-    pub(super) now_ms: u64,
+    pub(crate) now_ms: u64,
     pub(super) known: BTreeMap<MessageId, EncodedSignedMessage>,
     pub(super) kind: RouterKind,
 }

@@ -138,6 +138,11 @@ impl Conversation {
         self.voting.staged().is_some()
     }
 
+    /// A value that changes whenever a post is locked, staged or certified.
+    pub(crate) fn progress(&self) -> impl PartialEq + use<> {
+        (self.records(), self.lock_progress())
+    }
+
     /// The author of the last certified post.
     pub(crate) fn head_author(&self) -> Option<AgentId> {
         self.recent.head().map(|head| *head.record().author())

@@ -48,6 +48,10 @@ impl Conversation {
             (None, Some(progress)) if self.chain.is_empty() && progress.action_complete(&self.membership) => {
                 (WaitingFor::Signatures, self.topic.unconfirmed.clone())
             }
+            // No quorum can do without the author, so the other members' signatures would change nothing.
+            (None, Some(progress)) if !progress.signatures().contains(progress.record().author()) => {
+                (WaitingFor::Signatures, vec![*progress.record().author()])
+            }
             (None, Some(progress)) => (WaitingFor::Signatures, self.missing(Some(progress.signatures()))),
             (None, None) if self.authoring.is_open() => (WaitingFor::Signatures, self.missing(None)),
             (None, None) if self.waits_for_secret() => (

@@ -96,7 +96,7 @@ impl Conversation {
         }
     }
 
-    fn lock_progress(&self) -> Option<LockProgress> {
+    pub(super) fn lock_progress(&self) -> Option<LockProgress> {
         let locked = self.voting.locked()?;
         Some((*locked.record().action_hash(), locked.is_staged()))
     }

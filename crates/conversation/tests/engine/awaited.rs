@@ -1,0 +1,143 @@
+//! Tests whom a conversation awaits, and the Router's times from which a shell says since when. Member 0 watches, and
+//! member 1 deviates.
+
+use conclave_conversation::engine::{CacheInput, Choice, Step, WaitingFor};
+use conclave_conversation::membership::Membership;
+use conclave_conversation::values::Plaintext;
+
+use super::byhand::{intent, post, proposal, signature};
+use super::lazy::{lazy, sleep, tell};
+use super::scenario::{founded, inject_plaintext};
+use super::world::World;
+
+const DEVIANT: usize = 1;
+
+fn deviating(members: usize) -> (World, Membership) {
+    let (mut world, everyone) = founded(members);
+    world.crash(DEVIANT);
+    (world, everyone)
+}
+
+fn announce(world: &mut World, everyone: &Membership, text: &str) {
+    let notice = Plaintext::Notice(Box::new(intent(world, everyone, DEVIANT, text)));
+    inject_plaintext(world, everyone, DEVIANT, &notice.encode());
+    world.settle();
+}
+
+fn awaited(world: &World, member: usize, everyone: &Membership) -> Option<(WaitingFor, Vec<usize>)> {
+    let awaited = world.engine(member).awaited(everyone.conversation_id())?;
+    let members = (0..world.members.len()).filter(|one| awaited.members.contains(&world.members[*one].id()));
+    Some((awaited.waiting_for, members.collect()))
+}
+
+/// Lets member 0 read all that waits, and returns its steps.
+fn read_all(world: &mut World) -> Vec<Step> {
+    let mut steps = Vec::new();
+    while let Some(input) = world.take_unread(0) {
+        let step = world.step(0, input);
+        steps.push(step.clone());
+        world.commit(0, step);
+    }
+    steps
+}
+
+#[test]
+fn an_author_that_proposes_and_never_signs_is_awaited_alone() {
+    let (mut world, everyone) = deviating(4);
+    assert_eq!(awaited(&world, 0, &everyone), None);
+    world.crash(3);
+    let action = post(&world, &everyone, DEVIANT, "without a notice");
+    inject_plaintext(&mut world, &everyone, DEVIANT, &proposal(&action));
+    world.send(2, &everyone, "proposed just too late");
+    assert_eq!(
+        awaited(&world, 2, &everyone),
+        None,
+        "it has not read the others yet"
+    );
+    world.settle();
+    world.restart(0);
+    for member in [0, 2] {
+        assert_eq!(
+            awaited(&world, member, &everyone),
+            Some((WaitingFor::Signatures, vec![DEVIANT]))
+        );
+    }
+}
+
+#[test]
+fn an_author_that_announces_and_never_proposes_is_awaited_and_one_behind_it_is_not() {
+    for members in [3, 4] {
+        let (mut world, everyone) = deviating(members);
+        announce(&mut world, &everyone, "never proposed");
+        world.send(2, &everyone, "an answer");
+        world.settle();
+        for member in [0, 2] {
+            assert_eq!(
+                awaited(&world, member, &everyone),
+                Some((WaitingFor::Proposal, vec![DEVIANT]))
+            );
+        }
+    }
+}
+
+#[test]
+fn an_author_that_signs_late_and_never_votes_is_awaited_from_its_signature_on() {
+    let (mut world, everyone) = deviating(2);
+    let action = post(&world, &everyone, DEVIANT, "slow");
+    let signed = signature(&world, DEVIANT, action.hash())
+        .encoded()
+        .to_canonical_bytes();
+    for (at_ms, plaintext) in [
+        (10, &proposal(&action)),
+        (20, &signed),
+        (30, &proposal(&action)),
+        (40, &signed),
+    ] {
+        world.router.now_ms = at_ms;
+        inject_plaintext(&mut world, &everyone, DEVIANT, plaintext);
+    }
+    let advances = read_all(&mut world).into_iter().flat_map(|step| step.advances);
+    let times = Vec::from_iter(advances.map(|advance| advance.router_ms));
+    assert_eq!(times, [10, 20], "a repeated message does not shorten the wait");
+    assert_eq!(
+        awaited(&world, 0, &everyone),
+        Some((WaitingFor::Votes, vec![DEVIANT]))
+    );
+}
+
+#[test]
+fn a_replaced_text_arrives_with_its_proposal() {
+    let (mut world, everyone) = deviating(2);
+    let action = post(&world, &everyone, DEVIANT, "3 million");
+    let mut announced = intent(&world, &everyone, DEVIANT, "5 million");
+    announced.post_id = action.post_intent().post_id;
+    let expected = [(announced.hash(), 10), (action.post_intent().hash(), 20)];
+    for (at_ms, plaintext) in [
+        (10, Plaintext::Notice(Box::new(announced)).encode()),
+        (20, proposal(&action)),
+    ] {
+        world.router.now_ms = at_ms;
+        inject_plaintext(&mut world, &everyone, DEVIANT, &plaintext);
+    }
+    let arrivals = read_all(&mut world).into_iter().flat_map(|step| step.arrivals);
+    assert_eq!(
+        Vec::from_iter(arrivals.map(|arrival| (arrival.hash, arrival.router_ms))),
+        expected
+    );
+}
+
+#[test]
+fn a_lazy_engine_that_is_behind_has_an_arrival_for_each_post() {
+    let (mut world, everyone) = founded(4);
+    world.choose(0, Choice::Accept(everyone.clone()));
+    let mut world = lazy(world);
+    world.members[0].sees_unread = true;
+    sleep(&mut world);
+    for number in 0..6 {
+        assert!(world.post(2, &everyone, &format!("post {number}")));
+    }
+    world.restart(0);
+    tell(&mut world, CacheInput::Load(*everyone.conversation_id()));
+    let arrivals = read_all(&mut world).into_iter().flat_map(|step| step.arrivals);
+    assert_eq!(arrivals.count(), 6);
+}
