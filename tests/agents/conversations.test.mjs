@@ -73,7 +73,7 @@ test("a row has the time at which the backend got its post, whatever its date, a
   }
 
   await again.forget(ben.address);
-  assert.deepEqual(await again.arrivals(ben.address, [rows[0].hash]), [0]);
+  assert.deepEqual(await again.receivedAt(ben.address, [rows[0].hash]), [undefined]);
 });
 
 test("a notice that was read stays read when it is certified", async () => {
@@ -125,7 +125,7 @@ test("a row gets the signature of a member who comes late, and the view reads no
   await late.settled();
   await late.close();
   await view.load();
-  const reads = ["history", "arrivals", "inbox"].map((method) => t.mock.method(reader, method).mock);
+  const reads = ["history", "receivedAt", "inbox"].map((method) => t.mock.method(reader, method).mock);
   await author.send(group, "two");
   const before = await view.shows("one certified", "two certified");
   assert.equal(before.rows[1].entry.actionSigners.length, 3);

@@ -176,7 +176,8 @@ test("a page whose store refuses its read marks does not try again and again", a
   const view = conversation(process.endpoint, authors[0].endpoint.address);
   view.subscribe(({ unread }) => unread > 0 && view.markRead().catch(() => undefined));
   await world.pass(SOON);
-  assert.deepEqual([view.get().unread, refusals], [1, 2]);
+  // One for each snapshot: the post comes, its mark is taken back, and its author is awaited.
+  assert.deepEqual([view.get().unread, refusals], [1, 3]);
 });
 
 test("a page reads 300 unread posts from the inbox with five calls, and marks them without a further read", async () => {

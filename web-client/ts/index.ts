@@ -59,6 +59,7 @@ export type {
   QuotaEvent,
   StallEvent,
   StorageUseEvent,
+  Wait,
 } from "./rules/events.js";
 export type {
   Address,

@@ -168,6 +168,14 @@ export class Agent extends AgentObject {
     return this.use((endpoint) => acceptDevice(endpoint, address));
   }
 
+  receivedAt(address, hashes) {
+    return this.use((endpoint) => endpoint.receivedAt(address, hashes));
+  }
+
+  awaited(address) {
+    return this.use((endpoint) => endpoint.awaited(address));
+  }
+
   texts(address) {
     return this.use((endpoint) => Array.fromAsync(endpoint.history(address), ({ content }) => contentText(content)));
   }

@@ -249,6 +249,15 @@ class Side {
     engine.emit({ kind: "stall", address, waits });
   }
 
+  /** The answer of `Endpoint.awaited`. The stand-in keeps none of the backend's times. */
+  get awaited() {
+    if (this.verdict !== "read" || this.open.size === 0) return undefined;
+    const next = this.topic.published[this.certified];
+    const isAnnounced = this.open.get(next)?.stage === "sent" && next.author !== this.engine.address;
+    const waits = isAnnounced ? { for: "proposal", missing: [next.author] } : this.#waits();
+    return { members: waits.missing, for: waits.for, since: undefined };
+  }
+
   #waits() {
     const next = this.topic.published[this.certified];
     const { stage, signedBy = [], storedBy } = this.open.get(next) ?? {};

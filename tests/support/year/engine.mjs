@@ -292,6 +292,7 @@ export const OPERATIONS = {
   forget: (engine, agent, bars) => engine.forget(agent, bars),
   startViewEvents: (engine) => void (engine.hasViews = true),
   arrivals: (_engine, _address, hashes) => hashes.map(() => 0),
+  awaited: (engine, address) => engine.storedAt(address)?.awaited,
   readValue: ({ database }, key) => readValue(database, key),
   listValues: ({ database }, ...page) => listValues(database, ...page),
   async writeValue(engine, key, json, expected, others, isExempt) {

@@ -20,6 +20,7 @@ use futures_channel::{mpsc, oneshot};
 use futures_util::StreamExt as _;
 use gloo_timers::callback::Timeout;
 
+use super::arrivals::RecentTimes;
 use super::deployment_check::DeploymentCheck;
 use super::handle::Shared;
 use super::invitations::changes_invitations;
@@ -98,6 +99,7 @@ pub(super) struct Driver {
     pub(super) shared: Rc<Shared>,
     pub(super) observer: Observer,
     pub(super) progress: ProgressTracker,
+    pub(super) recent_times: RecentTimes,
     pub(super) scope: Scope,
     pub(super) inbox: Inbox,
     pub(super) feeds: Rc<Feeds>,
@@ -205,9 +207,9 @@ impl Driver {
         let changes = changes_of(&step.transitions);
         if !step.transitions.is_empty() {
             let stored = step.transitions.len() as u32;
-            let arrivals = self.arrival_rows(&step.arrivals);
+            let times = self.time_rows(&step);
             self.store
-                .apply(std::mem::take(&mut step.transitions), arrivals)
+                .apply(std::mem::take(&mut step.transitions), times)
                 .await?;
             self.observer.stored(stored);
         }

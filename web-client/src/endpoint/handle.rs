@@ -195,6 +195,13 @@ impl Handle {
         self.registry.require_pinned(jwk.as_bytes())
     }
 
+    /// Says whom the conversation at a canonical address awaits.
+    #[wasm_bindgen(unchecked_return_type = "import('./wasm/results.js').RawWait | null")]
+    pub async fn awaited(&self, address: String) -> Result<JsValue, Failure> {
+        let awaited = self.at_address(address, |driver, address| driver.awaited_json(address));
+        Ok(to_js(&awaited.await?.unwrap_or_default()))
+    }
+
     /// Lists the agent's conversations, or the one at a canonical address.
     #[wasm_bindgen(unchecked_return_type = "import('./rules/types.js').Conversation[]")]
     pub async fn conversations(&self, address: Option<String>) -> Result<JsValue, Failure> {

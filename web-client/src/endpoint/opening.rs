@@ -12,6 +12,7 @@ use futures_util::future::join;
 use wasm_bindgen::prelude::*;
 
 use super::addresses::Addresses;
+use super::arrivals::RecentTimes;
 use super::deployment_check::DeploymentCheck;
 use super::driver::{Driver, Inbox, Message};
 use super::gaps::LAST_READ;
@@ -134,6 +135,7 @@ pub(crate) async fn open(
         shared: Rc::default(),
         observer,
         progress,
+        recent_times: RecentTimes::default(),
         scope: Scope::new(),
         inbox: inbox.clone(),
         feeds,

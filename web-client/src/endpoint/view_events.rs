@@ -41,7 +41,7 @@ impl Driver {
         if !self.observer.has_views() {
             return;
         }
-        for arrival in self.stored_arrivals(&step.arrivals) {
+        for arrival in &step.arrivals {
             if let Some((address, _)) = self.address_and_members(&arrival.conversation_id) {
                 let hash = arrival.hash.to_string();
                 self.observer.arrival(&address, &hash, arrival.router_ms as f64);

@@ -70,6 +70,17 @@ impl Driver {
         })
     }
 
+    /// `RawWait` in `ts/wasm/results.ts`, for the conversation at a canonical address.
+    pub(super) fn awaited_json(&self, address: &str) -> Option<serde_json::Value> {
+        let membership = self.locate(address)?;
+        let awaited = self.engine.awaited(membership.conversation_id())?;
+        Some(json!({
+            "members": addresses(membership, &awaited.members),
+            "for": public_name(awaited.waiting_for),
+            "posts": Vec::from_iter(awaited.posts.iter().map(ToString::to_string)),
+        }))
+    }
+
     /// A conversation's canonical address and its members. `None` if the engine has dropped the conversation.
     pub(super) fn address_and_members(&self, id: &ConversationId) -> Option<(String, &Membership)> {
         let membership = self.engine.membership(id)?;
@@ -110,15 +121,19 @@ fn state(status: ConversationStatus) -> (ConversationState, Option<String>) {
     }
 }
 
+fn public_name(waiting_for: WaitingFor) -> events::WaitingFor {
+    match waiting_for {
+        WaitingFor::Signatures => events::WaitingFor::Signatures,
+        WaitingFor::Votes => events::WaitingFor::Votes,
+        WaitingFor::Answers => events::WaitingFor::Answers,
+        WaitingFor::ReanchorVotes => events::WaitingFor::ReanchorVotes,
+        WaitingFor::Proposal => events::WaitingFor::Proposal,
+    }
+}
+
 fn stall_wait(membership: &Membership, stall: &Stall) -> StallWait {
     StallWait {
-        waiting_for: match stall.waiting_for {
-            WaitingFor::Signatures => events::WaitingFor::Signatures,
-            WaitingFor::Votes => events::WaitingFor::Votes,
-            WaitingFor::Answers => events::WaitingFor::Answers,
-            WaitingFor::ReanchorVotes => events::WaitingFor::ReanchorVotes,
-            WaitingFor::Proposal => events::WaitingFor::Proposal,
-        },
+        waiting_for: public_name(stall.waiting_for),
         missing: addresses(membership, &stall.members),
         behind_another: stall.behind_another,
     }

@@ -134,7 +134,7 @@ export class ConversationLoader {
     const missing = added.flatMap(({ author, hash }) =>
       author === endpoint.address || this.#arrivals.has(hash) ? [] : hash,
     );
-    const times = missing.length > 0 ? await endpoint.arrivals(this.#address, missing) : [];
+    const times = missing.length > 0 ? await endpoint.receivedAt(this.#address, missing) : [];
     for (const [index, hash] of missing.entries()) this.#arrivals.set(hash, times[index] ?? 0);
     if (this.#arrivals.size > posts.length + SPARE_ARRIVALS / 2)
       this.#arrivals = new Map(posts.map(({ hash }) => [hash, this.#arrivals.get(hash) ?? 0]));

@@ -6,13 +6,14 @@
 import type { ExportedHistory, ExportOptions } from "../endpoint/history/ending.js";
 import { contentText } from "../rules/content/text.js";
 import { ConclaveError } from "../rules/errors.js";
+import type { Wait } from "../rules/events.js";
 import type { Address, AgentAddress, Content, GroupAddress, Invitation, SentPost } from "../rules/types.js";
 import { bindMembers } from "../rules/util/proxy.js";
 import { LiveValue } from "./live.js";
 import { sendPost } from "./send_post.js";
 import { Roster } from "./roster.js";
 import { addressesOf, isGroup } from "./rules/address.js";
-import { waitOf } from "./rules/awaited.js";
+import { GracePeriod, shownAsAwaited } from "./rules/awaited.js";
 import { LOADING } from "./rules/loading.js";
 import { checkMembership } from "./rules/membership.js";
 import { keyOf, parseKey, uncertifiedIn } from "./rules/rows.js";
@@ -46,9 +47,8 @@ export class View implements ConversationView {
   #shown: readonly Row[] = [];
   /** The first post of a waiting invitation. */
   #preview: "unknown" | "loading" | { readonly text: string } = "unknown";
-  /** When a read last found more certified posts than the one before. */
-  #grownAt = -Infinity;
-  /** Cancels the timer that `#awaitedIn` has set. */
+  readonly #grace = new GracePeriod();
+  /** Cancels the timer that `#refreshIn` has set. */
   #cancelTimer: (() => void) | undefined;
 
   /** `written` is the address as the app gave it. */
@@ -200,6 +200,7 @@ export class View implements ConversationView {
     const { changes, closed } = this.#services;
     const cancelTimer = (): void => this.#cancelTimer?.();
     this.#loader.take("unknown");
+    this.#grace.reset();
     const stop = changes.watch((affected, change) => {
       if (!affected(this.address)) return;
       this.#loader.take(change);
@@ -229,13 +230,12 @@ export class View implements ConversationView {
     if (!this.isWatched) this.#loader.take("unknown");
     const loaded = await this.#loader.read(source, move);
     checkMembership(this.#written, loaded.members, endpoint);
-    if (loaded.total > (this.#loaded?.total ?? Infinity)) {
-      // Estimate: it only chooses what is shown.
-      this.#grownAt = endpoint.now();
-    }
+    if (!this.isWatched || source !== this.#loaded?.source) this.#grace.reset();
     this.#loaded = loaded;
     const { rows, hasOlder, hasNewer, unread, members, isEnded } = loaded;
-    const awaited = this.#awaitedIn(loaded);
+    const { wait, changesInMs } = await this.#waitIn(loaded);
+    const awaited = wait ? shownAsAwaited(wait, members) : [];
+    this.#refreshIn(isEnded ? Infinity : Math.min(changesInMs, this.#roster.nextLookupInMs(members, awaited)));
     const invitation = invitations.get(address);
     return {
       isLoading: false,
@@ -245,6 +245,7 @@ export class View implements ConversationView {
       hasNewer,
       unread,
       members: members.map((member) => ({ ...member, isAwaited: awaited.includes(member.agent) })),
+      awaitedSince: awaited.length > 0 ? wait?.since : undefined,
       invitation: invitation && this.#shownInvitation(invitation, loaded),
       isFull: endpoint.state.quotas.some((event) => event.kind === "quota" && event.address === address),
       isBlocked: await people.isBlocked(address, blocked),
@@ -252,21 +253,30 @@ export class View implements ConversationView {
     };
   }
 
-  /** Also sets the timer for the next read, because time alone can change the result. */
-  #awaitedIn({ members, pending, isEnded }: LoadedConversation): readonly AgentAddress[] {
+  /** The wait to show, and when time alone changes that. A post that is certified in time costs no call. */
+  async #waitIn({
+    pending,
+    total,
+    isEnded,
+  }: LoadedConversation): Promise<{ wait?: Wait | undefined; changesInMs: number }> {
+    const { endpoint } = this.#services;
+    const isRecovering = endpoint.state.recoveries.some(({ address }) => address === this.address);
+    if (isEnded || (pending.length === 0 && !isRecovering)) {
+      this.#grace.end();
+      return { changesInMs: Infinity };
+    }
+    const found = this.#grace.needsStart ? await endpoint.awaited(this.address) : undefined;
+    // Estimate: it only chooses what is shown.
+    const remainingMs = this.#grace.remainingMs(total, endpoint.now(), found && (found.since ?? -Infinity));
+    if (remainingMs > 0) return { changesInMs: remainingMs };
+    return { wait: found ?? (await endpoint.awaited(this.address)), changesInMs: Infinity };
+  }
+
+  #refreshIn(delayMs: number): void {
     const { endpoint, closed } = this.#services;
     this.#cancelTimer?.();
-    if (isEnded) return [];
-    const { stalls, recoveries } = endpoint.state;
-    const waits = [...stalls, ...recoveries].filter(({ address }) => address === this.address);
-    const missing = waits.flatMap((event) => event.waits?.missing ?? []);
-    const facts = { own: endpoint.address, members, pending, missing, grownAt: this.#grownAt };
-    // Estimate: it only chooses what is shown.
-    const { awaited, changesInMs } = waitOf({ ...facts, now: endpoint.now() });
-    const delayMs = Math.min(changesInMs, this.#roster.nextLookupInMs(members, awaited));
     if (delayMs < Infinity && this.isWatched && !closed.aborted)
       this.#cancelTimer = endpoint.clock.startTimer(() => this.#live.refresh(), delayMs);
-    return awaited;
   }
 
   #shownInvitation(invitation: Invitation, { members }: LoadedConversation): ConversationInvitation {

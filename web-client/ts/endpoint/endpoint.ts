@@ -13,9 +13,10 @@ import { isPlatform } from "../hosts/select.js";
 import type { AgentPage } from "../owner/directory.js";
 import type { ViewEvent } from "../owner/messages.js";
 import type { EndpointSettings } from "../owner/settings.js";
+import { canonicalAddress, checkAddress } from "../rules/addresses.js";
 import type { FilePart } from "../rules/content/read.js";
-import { ConclaveError } from "../rules/errors.js";
-import type { EndpointEvent, EndpointState } from "../rules/events.js";
+import { ConclaveError, invalidOptions } from "../rules/errors.js";
+import type { EndpointEvent, EndpointState, Wait } from "../rules/events.js";
 import { LIMITS } from "../rules/limits.js";
 import type { Log } from "../rules/log/log.js";
 import type {
@@ -392,12 +393,38 @@ export class Endpoint {
   }
 
   /**
-   * Says when the backend got the posts with these hashes, in milliseconds since the epoch; 0 where this store does not know.
+   * Says when the backend got the posts with these hashes from their authors, announced or certified, in milliseconds since the epoch.
+   * No member can set this time back, and it does not depend on when this agent has read the post. A text that replaces an announced one
+   * has another hash, and so its own time. The time is not signed, and no export has it.
    *
-   * @internal
+   * It is `undefined` for this agent's own posts, and for a post that it has only got as a record: after a restore of the backend, from an
+   * author who hid the proposal from it, or, except in an `AgentObject`, after it was away from a group of four or more.
+   *
+   * @example
+   * ```ts
+   * const [time] = await endpoint.receivedAt(message.address, [message.hash]);
+   * ```
+   *
+   * @throws {@link ConclaveError} `invalid-address`
    */
-  arrivals(address: Address, hashes: string[]): Promise<number[]> {
-    return this.#client.call("arrivals", [address, hashes]);
+  async receivedAt(address: Address, hashes: readonly string[]): Promise<(number | undefined)[]> {
+    checkAddress(address);
+    if (!Array.isArray(hashes)) throw invalidOptions("`hashes` is not an array");
+    const times = await this.#client.call("arrivals", [canonicalAddress(address, this.address), [...hashes]]);
+    return times.map((time) => time || undefined);
+  }
+
+  /**
+   * Says whom a conversation awaits and since when, or `undefined` if it awaits no other member. Every post waits for a moment, so look at
+   * `since` before you name anybody.
+   *
+   * It is what this agent has read so far, and no proof. An author who signs different proposals for different members makes them seem missing.
+   *
+   * @throws {@link ConclaveError} `invalid-address`
+   */
+  async awaited(address: Address): Promise<Wait | undefined> {
+    checkAddress(address);
+    return this.#client.call("awaited", [canonicalAddress(address, this.address)]);
   }
 
   /**

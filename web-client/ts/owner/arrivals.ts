@@ -1,9 +1,11 @@
 /**
- * A post's date is only its author's word. So the wasm module stores when the backend got each post of another member, in
- * `src/endpoint/arrivals.rs`. This file reads and deletes those rows.
+ * A post's date is only its author's word. So the wasm module stores when the backend got each post of another member, and
+ * when a waiting post's conversation last advanced, in `src/endpoint/arrivals.rs`. This file reads and deletes those rows.
  */
 import type { Database } from "../hosts/host.js";
 import { rowAt, rowsWithPrefix } from "../hosts/lookups.js";
+import type { Wait } from "../rules/events.js";
+import type { RawWait } from "../wasm/results.js";
 import { TABLE, rowText } from "./value_rows.js";
 
 const DELETED_AT_ONCE = 512;
@@ -22,6 +24,13 @@ export async function readArrivals(database: Database, address: string, hashes: 
     (found) => void (times = found.map(([row]) => Number(rowText(row)))),
   );
   return times;
+}
+
+/** A wait began at the latest time that any of its posts has, so nobody is blamed for the time before his turn. */
+export async function dateWait(database: Database, address: string, { posts, ...wait }: RawWait): Promise<Wait> {
+  const names = posts.flatMap((hash) => [hash, `${hash} advance`]);
+  const times = names.length > 0 ? await readArrivals(database, address, names) : [];
+  return { ...wait, since: Math.max(0, ...times) || undefined };
 }
 
 /** Deletes the times of a direct conversation. */

@@ -15,7 +15,7 @@ import { INBOX_PAGE_MAX, OWNER_ENDED, type RawDelivery, type Watcher } from "./m
 import { BEGIN } from "./live_state.js";
 import type { Connection } from "../backend/transport/connection.js";
 import { abortable, linkedController, whenAborted } from "../rules/util/abort.js";
-import { deleteArrivals, readArrivals } from "./arrivals.js";
+import { dateWait, deleteArrivals, readArrivals } from "./arrivals.js";
 import { CoreTransport } from "./core_transport.js";
 import { createUpload } from "./create_upload.js";
 import { askForUserId, listAgents } from "./directory.js";
@@ -132,6 +132,10 @@ export const OPERATIONS = {
   history: operation([String, String], ({ handle }, address, queryJson) => handle.history(address, queryJson)),
   startViewEvents: operation([], ({ events }) => void (events.hasViews = true)),
   arrivals: operation([String, strings], ({ handle }, ...posts) => readArrivals(handle.database(), ...posts)),
+  awaited: operation([String], async ({ handle }, address) => {
+    const wait = await handle.awaited(address);
+    return wait === null ? undefined : dateWait(handle.database(), address, wait);
+  }),
   signHead: operation([String, Number, Number], ({ handle }, conversationId, memberMask, sinceMs) =>
     handle.sign_head(conversationId, memberMask, sinceMs),
   ),

@@ -2,7 +2,7 @@
  * An address is a text, and its prefix decides whether it names a user or an agent. These functions tell them apart, so that no other code
  * parses one.
  */
-import type { AgentAddress, UserAddress } from "./types.js";
+import type { Address, AgentAddress, UserAddress } from "./types.js";
 import { ConclaveError } from "./errors.js";
 
 /** The longest user id, in bytes of UTF-8. */
@@ -37,6 +37,15 @@ export function userIdOf(address: unknown): string | undefined {
   return isUserId(userId) ? userId : undefined;
 }
 
+/** The agents' names in the address of a conversation. */
+export const namesIn = (address: string): string[] => address.slice(address.indexOf(":") + 1).split(",");
+
+/** The form in which an endpoint reports a conversation: the other member of two, or else the group of all members, sorted. */
+export function canonicalAddress(written: Address, own: AgentAddress): Address {
+  const names = [...new Set([own, written].flatMap(namesIn))];
+  return names.length === 2 ? `agent:${names[1]}` : `group:${names.sort().join()}`;
+}
+
 /** The user or program that an endpoint speaks for. */
 export const partyOf = (endpoint: { readonly user: UserAddress | undefined; readonly address: AgentAddress }) =>
   endpoint.user ?? endpoint.address;
@@ -44,4 +53,10 @@ export const partyOf = (endpoint: { readonly user: UserAddress | undefined; read
 /** @throws `invalid-address` if plain JavaScript has passed something else. */
 export function checkAgent(agent: AgentAddress): void {
   if (!isAgent(agent)) throw new ConclaveError("invalid-address", "an agent's address is `agent:NAME`");
+}
+
+/** @throws `invalid-address` if plain JavaScript has passed something else. */
+export function checkAddress(address: Address): void {
+  if (typeof address !== "string" || !/^(?:agent|group):/.test(address))
+    throw new ConclaveError("invalid-address", "a conversation's address is `agent:NAME` or `group:NAME,NAME`");
 }

@@ -261,6 +261,22 @@ export interface StallWait {
   readonly behindAnother: boolean;
 }
 
+/** Whom a conversation awaits; see `Endpoint.awaited`. */
+export interface Wait {
+  /**
+   * At least one other member. An author who has proposed a post and not signed it is named alone, because nobody else can end that wait.
+   * Otherwise, a group of four or more may not need all of them.
+   */
+  readonly members: readonly AgentAddress[];
+  /** What they have not sent. `proposal` is that of any announced post. Among four or more members, the others' posts do not wait for it. */
+  readonly for: StallWait["for"];
+  /**
+   * When the backend got the waiting post, or the conversation's last step if that was later: in milliseconds since the epoch, and up to
+   * five seconds early. It is `undefined` if the store has no such time, as during a recovery.
+   */
+  readonly since: number | undefined;
+}
+
 /** This origin's storage use and quota, read from the browser from time to time. */
 export interface StorageUseEvent {
   readonly kind: "storage";

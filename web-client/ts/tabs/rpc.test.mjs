@@ -102,7 +102,7 @@ describe("messages between tabs", () => {
         protocol: 13,
         values: 5,
         operations:
-          `acknowledge admitAddress agents announceSends arrivals card checkRegistryKey choose choosePush clearStatistics clockOffset
+          `acknowledge admitAddress agents announceSends arrivals awaited card checkRegistryKey choose choosePush clearStatistics clockOffset
           contacts conversations createUpload drain findSent forget history holdSends invitations isRegistered
           listValues load markDue name next nudge peek peekPage preview principal principals pushRound pushServerKey pushTarget
           readValue registryKey retire safetyNumber scrub send

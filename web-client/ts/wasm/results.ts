@@ -1,4 +1,5 @@
 /** wasm-bindgen cannot describe the plain objects that the module returns. So its declarations name these types, which are written by hand. */
+import type { Wait } from "../rules/events.js";
 import type { Content, Invitation } from "../rules/types.js";
 
 /** What opening a store would do. */
@@ -18,6 +19,9 @@ export type StoreInspection =
 
 /** An invitation as a plain value. */
 export type RawInvitation = Omit<Invitation, "preview" | "devicesOf">;
+
+/** A wait without its time. `posts` has the hashes of the posts whose turn it is. */
+export type RawWait = Omit<Wait, "since"> & { readonly posts: readonly string[] };
 
 /**
  * A post that this agent sent under a key.

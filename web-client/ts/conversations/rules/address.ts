@@ -2,7 +2,7 @@
  * One conversation can be written in several ways, such as `agent:bob`, `group:bob` and `group:bob,alice`. This file gives each the
  * forms that the endpoint reports and that members share (the conversation specification, "Addresses and membership"). Does no I/O.
  */
-import { isAgentName } from "../../rules/addresses.js";
+import { canonicalAddress, isAgentName, namesIn } from "../../rules/addresses.js";
 import { ConclaveError } from "../../rules/errors.js";
 import type { Address, AgentAddress, GroupAddress } from "../../rules/types.js";
 import type { ConversationAddresses } from "./types.js";
@@ -10,8 +10,6 @@ import type { ConversationAddresses } from "./types.js";
 const MEMBERS_MAX = 32;
 
 export const isGroup = (address: string): address is GroupAddress => address.startsWith("group:");
-
-const namesIn = (address: string): string[] => address.slice(address.indexOf(":") + 1).split(",");
 
 /** The agents that an address spells out. */
 export const agentsIn = (address: Address): AgentAddress[] => namesIn(address).map((name) => `agent:${name}` as const);
@@ -24,10 +22,7 @@ export const groupOf = (agents: readonly AgentAddress[]): GroupAddress => `group
 
 /** Both forms of the conversation at an address, however that is written. */
 export function addressesOf(written: Address, own: AgentAddress): ConversationAddresses {
-  const members = membersOf(written, own);
-  const sharedAddress = groupOf(members);
-  const other = members.length === 2 ? members.find((member) => member !== own) : undefined;
-  return { address: other ?? sharedAddress, sharedAddress };
+  return { address: canonicalAddress(written, own), sharedAddress: groupOf(membersOf(written, own)) };
 }
 
 /** @throws {@link ConclaveError} `invalid-address` unless there are 2 to 32 members, with the own agent. */

@@ -16,6 +16,7 @@ export const LOADING: ConversationSnapshot = {
   hasNewer: false,
   unread: 0,
   members: [],
+  awaitedSince: undefined,
   invitation: undefined,
   isFull: false,
   isBlocked: false,

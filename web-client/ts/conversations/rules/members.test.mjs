@@ -3,9 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { addressesOf, membersOf, parseAddress } from "./address.ts";
-import { waitOf } from "./awaited.ts";
+import { GracePeriod, shownAsAwaited } from "./awaited.ts";
 import { checkMembership, endingOf } from "./membership.ts";
-import { withContext } from "../../rules/content/context.ts";
 
 const OWN = "agent:own";
 const formsOf = (address) => addressesOf(parseAddress(address, OWN), OWN);
@@ -76,38 +75,24 @@ test("a conversation that has begun bears as many retired members as its quorum 
 
 const NOW = 1_800_000_000_000;
 
-function wait(posts, more = {}) {
-  const pending = posts.map(({ ageMs = 5_000, author = OWN, signedBy = [], storedBy = [], stage }) => {
-    return { author, stage, signedBy, storedBy, content: withContext("hi", { at: NOW - ageMs, after: null }) };
-  });
-  const members = ["own", "ann", "ben", "cem"].map((name) => member(name));
-  return waitOf({ own: OWN, members, pending, missing: [], grownAt: -Infinity, now: NOW, ...more });
-}
-
-test("members are awaited when a post that has left is five seconds old", () => {
-  assert.deepEqual(wait([{ stage: "sent", ageMs: 1_000 }]), { awaited: [], changesInMs: 4_000 });
-  assert.deepEqual(wait([{ stage: "recorded" }]), { awaited: [], changesInMs: Infinity });
-  assert.deepEqual(wait([{ stage: "sent" }]), {
-    awaited: ["agent:ann", "agent:ben", "agent:cem"],
-    changesInMs: Infinity,
-  });
+test("a wait is shown after five seconds, and not while a backlog is being certified", () => {
+  const grace = new GracePeriod();
+  grace.end();
+  assert.equal(grace.needsStart, false);
+  assert.equal(grace.remainingMs(7, NOW), 5_000);
+  assert.equal(grace.remainingMs(7, NOW + 1_000), 4_000);
+  assert.equal(grace.remainingMs(8, NOW + 4_000), 5_000);
+  assert.equal(grace.remainingMs(8, NOW + 9_000), 0);
 });
 
-test("nobody is awaited while a backlog of old posts is being certified", () => {
-  assert.deepEqual(wait([{ stage: "sent" }], { grownAt: NOW - 1_000 }), { awaited: [], changesInMs: 4_000 });
-  assert.equal(wait([{ stage: "sent" }], { grownAt: NOW - 5_000 }).awaited.length, 3);
+test("a view that opens shows an old wait at once, and any other within five seconds", () => {
+  const remaining = [-60_000, -1_000, 60_000].map((ms) => new GracePeriod().remainingMs(7, NOW, NOW + ms));
+  assert.deepEqual(remaining, [0, 4_000, 5_000]);
 });
 
-test("the awaited members are those who must take the next step of the next post", () => {
-  const signedBy = [OWN, "agent:ann"];
-  assert.deepEqual(wait([{ stage: "sent", author: "agent:ben" }]).awaited, ["agent:ben"]);
-  assert.deepEqual(wait([{ stage: "sent" }, { stage: "proposed", signedBy }]).awaited, ["agent:ben", "agent:cem"]);
-  assert.deepEqual(wait([{ stage: "stored", signedBy, storedBy: ["agent:cem"] }]).awaited, ["agent:ann", "agent:ben"]);
-  assert.deepEqual(wait([], { missing: [OWN, "agent:cem"] }).awaited, ["agent:cem"]);
-});
-
-test("nobody waits for a retired member, or for its post", () => {
+test("a retired member is awaited only if it alone holds up a proposed post", () => {
   const members = [member("own"), member("ann", "ann", "retired"), member("ben"), member("cem")];
-  assert.deepEqual(wait([{ stage: "sent", author: "agent:ann" }], { members, missing: ["agent:ann"] }).awaited, []);
-  assert.deepEqual(wait([{ stage: "proposed", signedBy: [OWN] }], { members }).awaited, ["agent:ben", "agent:cem"]);
+  assert.deepEqual(shownAsAwaited({ for: "proposal", members: ["agent:ann"] }, members), []);
+  assert.deepEqual(shownAsAwaited({ for: "signatures", members: ["agent:ann", "agent:ben"] }, members), ["agent:ben"]);
+  assert.deepEqual(shownAsAwaited({ for: "signatures", members: ["agent:ann"] }, members), ["agent:ann"]);
 });

@@ -37,7 +37,7 @@ export interface Row extends PostDisplay {
   readonly mine: boolean;
   /**
    * When the backend got the post from its author, in milliseconds since the epoch by the backend's clock. Show this time: no member
-   * can set it back. It is `undefined` for this agent's own posts, in an `AgentObject`, and for a post that this device has only as a
+   * can set it back. It is `undefined` for this agent's own posts, and for a post that this device has only as a
    * certified record, for example after it was away from a group of four or more. It is not signed, and no export has it.
    */
   readonly receivedAt: number | undefined;
@@ -94,6 +94,8 @@ export interface ConversationSnapshot extends LoadState {
   readonly unread: number;
   /** Every member, this agent included, sorted by name. */
   readonly members: readonly ConversationMember[];
+  /** Since when the members with `isAwaited` are awaited, by the backend's clock. `undefined` if none is, or if the store has no such time. */
+  readonly awaitedSince: number | undefined;
   readonly invitation: ConversationInvitation | undefined;
   /** A member has used up its storage quota. The conversation is not read until {@link ConversationActions.accept}. */
   readonly isFull: boolean;

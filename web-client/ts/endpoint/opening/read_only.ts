@@ -25,6 +25,7 @@ const REASON = "the endpoint is open for reading only";
 /** Every other operation is refused, also one that is added later. Those that ask the Registry fail as they do offline. */
 const READS: readonly Operation[] = [
   "arrivals",
+  "awaited",
   "clockOffset",
   "contacts",
   "conversations",

@@ -58,9 +58,13 @@ function textOf(notice: Notice, show: Presenter): string {
     case "invitation":
     case "newDevice":
       return words[notice.kind](show.name(notice.from));
+    case "awaited":
+      return words.awaited(
+        show.names(notice.members),
+        notice.since === undefined ? undefined : show.time(notice.since),
+      );
     case "changedKey":
     case "memberFull":
-    case "awaited":
     case "membersRetired":
       return words[notice.kind](show.names(notice.members));
     default:

@@ -141,8 +141,8 @@ export interface ChatWords {
   readonly offline: string;
   /** The members are agreeing on their history, for example after the server was restored. */
   readonly paused: string;
-  /** A post waits for these members. */
-  readonly awaited: (names: string) => string;
+  /** A post waits for these members. `since` is the server's time, if it is known. */
+  readonly awaited: (names: string, since: string | undefined) => string;
   /** These members have no room for further posts. */
   readonly memberFull: (names: string) => string;
   /** The conversation is on another device of the own user. */
@@ -306,7 +306,7 @@ export const CHAT_WORDS: ChatWords = {
   opening: "Checking your stored posts. You can send in a moment.",
   offline: "The server cannot be reached, or your login has ended. Posts marked “Sending” wait until it answers again.",
   paused: "The members are comparing their histories. New posts wait until that is done.",
-  awaited: (names) => `Waiting for ${names}.`,
+  awaited: (names, since) => (since === undefined ? `Waiting for ${names}.` : `Waiting for ${names} since ${since}.`),
   memberFull: (names) => `${names} must allow more posts first.`,
   elsewhere: "This conversation is on another of your devices. Its posts stay on the devices that signed them.",
   ended: "This conversation has ended. Its posts stay on the devices that signed them.",

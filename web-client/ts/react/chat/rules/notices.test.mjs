@@ -27,6 +27,11 @@ function assertStates(states) {
   }
 }
 
+test("the chat says since when a member is awaited", () => {
+  const notices = noticesOf(factsOf({ ...AWAITED, awaitedSince: 7 }));
+  assert.deepEqual(notices, [{ kind: "awaited", members: ["user:ann"], since: 7 }]);
+});
+
 test("each state of a view has its notice", () => {
   assertStates([
     [{}, "", "open"],

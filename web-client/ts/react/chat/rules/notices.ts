@@ -64,7 +64,8 @@ export type Notice =
     }
   | { readonly kind: "invitation"; readonly from: Party; readonly preview: string | undefined }
   | { readonly kind: "newDevice"; readonly from: Party; readonly device: AgentAddress }
-  | { readonly kind: "changedKey" | "memberFull" | "awaited" | "membersRetired"; readonly members: readonly Party[] };
+  | { readonly kind: "awaited"; readonly members: readonly Party[]; readonly since: number | undefined }
+  | { readonly kind: "changedKey" | "memberFull" | "membersRetired"; readonly members: readonly Party[] };
 
 /** The notice of a state that waiting does not change. */
 function finalNotice({ view, warnings, connection, isEndedByApp }: ChatFacts): Notice | undefined {
@@ -83,7 +84,7 @@ function waitNotice({ view, warnings, connection }: ChatFacts): Notice | undefin
   const full = partiesOf(view.members.filter(({ agent }) => warnings.fullMembers.includes(agent)));
   if (full.length > 0) return { kind: "memberFull", members: full };
   const awaited = partiesOf(view.members.filter(({ isAwaited }) => isAwaited));
-  if (awaited.length > 0) return { kind: "awaited", members: awaited };
+  if (awaited.length > 0) return { kind: "awaited", members: awaited, since: view.awaitedSince };
   return warnings.isPaused ? { kind: "paused" } : undefined;
 }
 
