@@ -78,7 +78,7 @@ test("a bare history and a stripped one need a key, and prove neither their end 
     assert.partialDeepStrictEqual(await check(parts), { verdict: "failed", needsKey: true });
     const { verdict, headline, findings } = await check(parts, { key: trusted });
     assert.equal(verdict, "partial");
-    assert.match(headline, /but nobody has confirmed that none follows$/);
+    assert.match(headline, /but nobody has confirmed that none follows, and the file has no date/);
     assert.deepEqual(
       findings.filter(({ topic, support }) => support === "none" && topic !== "context").map(({ topic }) => topic),
       ["completeness", "time"],
@@ -180,7 +180,7 @@ test("a comparison does not hide that one of the files was dated after a signer'
   const states = [{ agent: members[0].agent, state: "retired", since: "2026-01-02T03:04:05Z" }];
   const fork = [posts[0], { ...posts[1], recordHash: "another" }];
   const [first, second] = compare(honest, reportWith({ posts: fork, states })).notes;
-  assert.match(first, /^File 1: When did it exist\? Before /);
+  assert.match(first, /^File 1: .*When did it exist\? Before /);
   assert.doesNotMatch(first, /retired/);
   assert.match(second, /^File 2: .* was retired on 2 January 2026/);
   assert.match(second, /Not proven for \S+ \(device retired on 2 January 2026/);

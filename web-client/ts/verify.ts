@@ -6,7 +6,7 @@
  */
 export { checkExport, EXIT_BY_VERDICT } from "./evidence/check.js";
 export type { ReportedFile, SuppliedFile } from "./evidence/files.js";
-export type { Finding } from "./evidence/finding.js";
+export type { Doubt, Finding } from "./evidence/finding.js";
 export type { Mark, ReportedMessage } from "./evidence/messages.js";
 export type { CheckOptions, Report } from "./evidence/report.js";
 export { reportText } from "./evidence/text.js";

@@ -4,7 +4,7 @@
  *
  * A record's hash covers all earlier records. So two files agree up to the last hash that they share.
  */
-import type { Report } from "@conclave/client/verify";
+import type { Finding, Report } from "@conclave/client/verify";
 
 /** How two files relate. The words call them "file 1" and "file 2", because strangers chose their names. */
 export interface Comparison {
@@ -17,7 +17,7 @@ export interface Comparison {
   readonly kind: "same" | "longer" | "conflict" | "unrelated";
   readonly headline: string;
   readonly summary: string;
-  /** For each file whose own report is not shown, the findings that can tell a thief's file from an honest one. */
+  /** For each file whose own report is not shown, its doubts, and the findings that can tell a thief's file from an honest one. */
   readonly notes: readonly string[];
   /** How many messages both files begin with. */
   readonly shared: number;
@@ -38,16 +38,17 @@ function unrelated(headline: string, summary: string, main: 0 | 1 = 0): Comparis
   };
 }
 
-/** A good answer about the content is left out, because each of two conflicting files can have one. */
+/** Of the good answers, only these can tell two files apart. Each of two conflicting files can have one about its content. */
+const TELLING: readonly Finding["topic"][] = ["time", "completeness", "states"];
+
+/** The doubt about the server is left out, because it is the same for both files. */
 function noteOn({ findings }: Report, index: number): string {
-  const answers = (["time", "completeness", "content", "states"] as const).flatMap((wanted) =>
-    findings
-      .filter(({ topic, support }) => topic === wanted && (topic !== "content" || support !== "full"))
-      .flatMap(({ topic, support, question, answer, details }) => [
-        `${question} ${answer}.`,
-        ...(topic === "states" && support !== "full" ? details : []),
-      ]),
-  );
+  const answers = findings
+    .filter(({ topic, support }) => (support === "full" ? TELLING.includes(topic) : topic !== "server"))
+    .flatMap(({ topic, support, question, answer, details }) => [
+      `${question} ${answer}.`,
+      ...(topic === "states" && support !== "full" ? details : []),
+    ]);
   return `File ${index + 1}: ${answers.join(" ")}`;
 }
 

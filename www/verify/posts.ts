@@ -8,6 +8,8 @@ const PAGE_POSTS = 50;
 const LEGEND =
   "“Signed” means that a member's software gave the message this place in the conversation. “Stored” means that it confirmed keeping a copy.";
 
+const RETIRED = "Its author was retired or suspended when the server dated this file.";
+
 /** A section with only some of a file's posts: from the index `start`, and before `end`. */
 interface Range {
   readonly id: string;
@@ -39,7 +41,9 @@ export function postsView({ messages, files, verdict }: Report, range?: Range): 
         ),
       );
     more.hidden = from + count >= posts.length;
-    more.textContent = `Show more messages (${posts.length - list.childElementCount} left)`;
+    const left = posts.slice(from + count);
+    const marked = left.filter(({ marks }) => marks.length > 0).length;
+    more.textContent = `Show more messages (${left.length} left${marked > 0 ? `, ${marked} with a warning` : ""})`;
   };
   add(PAGE_POSTS);
   more.addEventListener("click", () => {
@@ -65,7 +69,7 @@ export function postsView({ messages, files, verdict }: Report, range?: Range): 
 
 /** Everything that a member wrote stands inside a frame, and nothing else does. */
 function postView(
-  { number, author, written, repliesTo, parts, marks, signers }: ReportedMessage,
+  { number, author, isRetired, written, repliesTo, parts, marks, signers }: ReportedMessage,
   files: readonly ReportedFile[],
 ): HTMLElement {
   const words = parts.map(({ kind, text }) =>
@@ -73,7 +77,7 @@ function postView(
   );
   return element(
     "li",
-    { "data-testid": "post", tabindex: "-1", class: marks.length > 0 && "marked" },
+    { "data-testid": "post", tabindex: "-1", class: (marks.length > 0 || isRetired) && "marked" },
     element("h3", {}, element("span", { class: "quiet" }, `${number}. `), author),
     repliesTo &&
       element(
@@ -91,6 +95,7 @@ function postView(
       ),
     ),
     ...marks.map(({ text }) => element("p", { class: "warning", "data-testid": "mark" }, text)),
+    isRetired ? element("p", { class: "warning", "data-testid": "retired" }, RETIRED) : null,
     element("p", { class: "signers quiet" }, [written, signers].filter(Boolean).join(" ")),
   );
 }

@@ -36,7 +36,7 @@ export function verdictView(file: File, report: Report): HTMLElement {
     byId("compare").scrollIntoView({ block: "center" });
   });
   const isDamaged = result?.verified === false && !["older-format", "newer-format"].includes(result.problem);
-  // The headline has room for one doubt, and the findings come after the messages.
+  // The headline names no message, and the findings come after the messages.
   const warnings = findings
     .filter(({ topic, support }) => support !== "full" && topic !== "server")
     .map(({ question, answer }) => element("li", {}, `${question} `, element("strong", {}, `${answer}.`)));

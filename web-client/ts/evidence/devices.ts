@@ -52,10 +52,10 @@ export function devicesFinding(members: readonly Member[]): Finding[] {
   ];
   const userIds = devices.flatMap((device) => userIdIn(device) ?? []);
   if (userIds.length < devices.length)
-    return [{ ...asked, support: "none", answer: "Not every user is named", details }];
+    return [{ ...asked, support: "none", doubts: ["unclear-member"], answer: "Not every user is named", details }];
   if (userIds.some(isUnusual)) {
     const answer = "Take care: a user id has spaces or unusual characters, so it can look like another";
-    return [{ ...asked, support: "partial", answer, details }];
+    return [{ ...asked, support: "partial", doubts: ["unclear-member"], answer, details }];
   }
   const answer = `Those of ${[...new Set(userIds)].sort().map(userText).join(" and ")}, by the server's word`;
   return [{ ...asked, support: "full", answer, details }];

@@ -10,7 +10,7 @@ import { FILE_BYTES_MAX } from "../rules/content/fields.js";
 import { type FilePart, readFiles } from "../rules/content/read.js";
 import { encrypt, sha256 } from "../rules/content/cipher.js";
 import type { HistoryEntry } from "../rules/types.js";
-import type { Finding } from "./finding.js";
+import type { Doubt, Finding } from "./finding.js";
 import type { Bytes } from "../rules/util/bytes.js";
 
 /** A file that the reader has. Its name only labels it in the report. */
@@ -150,21 +150,30 @@ export function filesFinding({ files, strays }: FileMatching): Finding[] {
   const matches = having("matches");
   const details = [
     ...strays.map((label) => `No message names this supplied file. It is another file, or it was changed: ${label}.`),
-    ...[conflicts, matches, having("unchecked"), having("not-supplied")].flatMap((group) => [
+    ...[conflicts, having("unchecked"), having("not-supplied"), matches].flatMap((group) => [
       ...group.slice(0, LISTED_MAX).map(({ message, number, text }) => `Message ${message}, file ${number}: ${text}`),
       ...(group.length > LISTED_MAX ? [`The same holds for ${group.length - LISTED_MAX} more.`] : []),
     ]),
     "A match proves which file the author named. It does not prove that anybody opened it, or that its name and type are true.",
   ];
   const asked = { topic: "files", question: "Are these the attached files?", details } as const;
+  const doubts: Doubt[] = [];
+  if (strays.length > 0) doubts.push("wrong-file");
+  if (conflicts.length > 0) doubts.push("unsent-file");
+  if (conflicts.length + matches.length < files.length) doubts.push("unchecked-file");
   if (strays.length > 0) {
     const which = strays.length === 1 ? "a supplied file is" : `${strays.length} supplied files are`;
-    return [{ ...asked, support: "none", answer: `No, ${which} in no message` }];
+    return [{ ...asked, support: "none", doubts, answer: `No, ${which} in no message` }];
   }
   if (conflicts.length > 0)
-    return [{ ...asked, support: "none", answer: "A message names a file that it did not send" }];
+    return [{ ...asked, support: "none", doubts, answer: "A message names a file that it did not send" }];
   if (matches.length === files.length) return [{ ...asked, support: "full", answer: "Yes" }];
   return [
-    { ...asked, support: "partial", answer: `Not checked for ${files.length - matches.length} of ${files.length}` },
+    {
+      ...asked,
+      support: "partial",
+      doubts,
+      answer: `Not checked for ${files.length - matches.length} of ${files.length}`,
+    },
   ];
 }

@@ -4,27 +4,24 @@
  * Start at `findingsOf`.
  */
 import { timeText } from "../rules/content/text.js";
-import type { AgentAddress } from "../rules/types.js";
 import type { Completeness, VerifiedExport } from "./verify.js";
-import { TIME_GAP_MS_MAX } from "./dates.js";
 import { devicesFinding } from "./devices.js";
+import { numbersText, rankFindings, type Shortlist, shortlist } from "./doubts.js";
 import { type FileMatching, filesFinding } from "./files.js";
 import type { Mark, ReportedMessage } from "./messages.js";
 import { lookalikes, namesText } from "./names.js";
+import { hasMore, misdatedOf, reachOf } from "./reach.js";
 import { statesFinding } from "./states.js";
-import type { Finding } from "./finding.js";
+import type { Doubt, Finding } from "./finding.js";
 
-/** How many marks a finding repeats. Each message shows its own. */
-const MARKS_LISTED_MAX = 10;
-
-/** Returns the findings. Those about devices, states, order, dates, context, wording and files are left out if the file gives nothing to say. */
+/** Returns the findings, the gravest first. Those about devices, states, order, dates, context, wording and files are left out if the file gives nothing to say. */
 export function findingsOf(
   result: VerifiedExport,
   messages: readonly ReportedMessage[],
   matching: FileMatching,
   isKeyTrusted: boolean,
 ): Finding[] {
-  return [
+  return rankFindings([
     content(result),
     ...devicesFinding(result.members),
     ...statesFinding(result),
@@ -36,18 +33,7 @@ export function findingsOf(
     ...filesFinding(matching),
     time(result),
     server(isKeyTrusted),
-  ];
-}
-
-/** The number of posts that a member's own signatures cover. A signature for one post covers all earlier ones, through their hashes. */
-export function reachOf(member: AgentAddress, { posts, anchors, complete }: VerifiedExport): number {
-  const has = (signers: readonly { readonly agent: AgentAddress }[]) => signers.some(({ agent }) => agent === member);
-  const signed = posts.findLast((post) => has(post.actionSigners) || has(post.durabilitySigners));
-  return Math.max(
-    signed === undefined ? 0 : signed.position + 1,
-    anchors.findLast(({ voters }) => has(voters))?.position ?? 0,
-    complete.find(({ agent }) => agent === member)?.posts ?? 0,
-  );
+  ]);
 }
 
 /** A quorum counts names, and one person can have many. So only a member's own signatures protect that member. */
@@ -66,6 +52,7 @@ function content(result: VerifiedExport): Finding {
   return {
     ...asked,
     support: "partial",
+    doubts: ["unsigned"],
     answer: `${namesText(short, result.members)} did not sign ${least === 0 ? "all of them" : `all that follows message ${least}`}`,
     details: [
       signed,
@@ -78,8 +65,6 @@ function content(result: VerifiedExport): Finding {
     ],
   };
 }
-
-export const hasMore = ({ pending }: Completeness): boolean => pending.unfinished > 0 || pending.staged;
 
 function confirmationText(word: Completeness, members: VerifiedExport["members"]): string {
   const { pending, posts } = word;
@@ -95,12 +80,14 @@ function confirmationText(word: Completeness, members: VerifiedExport["members"]
   return `${who} had ${posts} finished ${posts === 1 ? "message" : "messages"} ${when}. It says it ${more.filter(Boolean).join(", and ")}.`;
 }
 
-function completeness({ complete, members, posts, fromFirstPost, existedBefore }: VerifiedExport): Finding {
+function completeness(result: VerifiedExport): Finding {
+  const { complete, members, posts, fromFirstPost } = result;
   const asked = { topic: "completeness", question: "Is it the whole conversation?" } as const;
   if (!fromFirstPost)
     return {
       ...asked,
       support: "none",
+      doubts: ["open-end"],
       answer: "No, it is an excerpt",
       details: ["Earlier messages are left out, and later ones may be. Numbers count from the start of the excerpt."],
     };
@@ -109,14 +96,11 @@ function completeness({ complete, members, posts, fromFirstPost, existedBefore }
     const details = [
       "Nobody signed where this file ends. A bare history looks like this. So does a file from which somebody removed the header, the ending and the last messages.",
     ];
-    return { ...asked, support: "none", answer: "Not proven", details };
+    return { ...asked, support: "none", doubts: ["open-end"], answer: "Not proven", details };
   }
   const current = complete.filter((word) => word.posts === posts.length);
   const silent = members.filter(({ agent }) => !complete.some((word) => word.agent === agent));
-  const fileMs = Date.parse(existedBefore ?? exporter.time);
-  const postdated = complete.filter((word) => Date.parse(word.time) - fileMs > TIME_GAP_MS_MAX);
-  // An exporter can put old confirmations under a new date, to hide what was said in between.
-  const stale = complete.filter((word) => fileMs - Date.parse(word.time) > TIME_GAP_MS_MAX);
+  const { postdated, stale } = misdatedOf(result);
   const details = complete.map((word) => confirmationText(word, members));
   details.push("Each member gives the time by its own clock.");
   if (postdated.length > 0)
@@ -134,60 +118,56 @@ function completeness({ complete, members, posts, fromFirstPost, existedBefore }
   const waiting = complete.filter(hasMore);
   if (waiting.length > 0) {
     const answer = `Not proven: ${namesText(waiting, members)} had unfinished messages, which this file may leave out`;
-    return { ...asked, support: "none", answer, details };
+    return { ...asked, support: "none", doubts: ["open-end"], answer, details };
   }
   const isEveryone = current.length === members.length;
   const [earliest = exporter.time] = current.map((word) => word.time).sort();
   const whose = isEveryone ? "all members" : `${namesText(current, members)} only`;
-  const doubt = postdated.length + stale.length > 0 ? ", but the dates do not fit" : "";
-  return {
-    ...asked,
-    support: isEveryone && doubt === "" ? "full" : "partial",
-    answer: `Complete up to message ${posts.length} as of ${timeText(earliest)}, by the word of ${whose}${doubt}`,
-    details,
-  };
+  const misfit = postdated.length + stale.length > 0 ? ", but the dates do not fit" : "";
+  const answer = `Complete up to message ${posts.length} as of ${timeText(earliest)}, by the word of ${whose}${misfit}`;
+  if (isEveryone && misfit === "") return { ...asked, support: "full", answer, details };
+  return { ...asked, support: "partial", doubts: ["open-end"], answer, details };
 }
 
 /** Formats "messages 2, 3 and 4 more". */
-function numbersText(found: readonly ReportedMessage[]): string {
-  const listed = found.slice(0, MARKS_LISTED_MAX);
-  const rest = found.length > listed.length ? ` and ${found.length - listed.length} more` : "";
-  return `${found.length === 1 ? "message" : "messages"} ${listed.map(({ number }) => number).join(", ")}${rest}`;
-}
+const shortlistText = ({ listed, omitted }: Shortlist): string =>
+  numbersText(listed) + (omitted.length > 0 ? ` and ${omitted.length} more` : "");
 
-/** Names the messages that have marks on a topic, and repeats the first marks. */
-function marked(messages: readonly ReportedMessage[], topic: Mark["topic"]): { which: string; details: string[] } {
-  const found = messages.filter(({ marks }) => marks.some((mark) => mark.topic === topic));
+/** Names the messages that have marks on a topic, and repeats the gravest marks. */
+function marked(
+  messages: readonly ReportedMessage[],
+  topic: Mark["topic"],
+): { which: string; details: string[]; doubts: Doubt[] } {
+  const found = shortlist(
+    messages.map((message) => ({ ...message, marks: message.marks.filter((mark) => mark.topic === topic) })),
+  );
   return {
-    which: numbersText(found),
-    details: found
-      .slice(0, MARKS_LISTED_MAX)
-      .flatMap(({ number, marks }) =>
-        marks.flatMap((mark) => (mark.topic === topic ? [`Message ${number}: ${mark.text}`] : [])),
-      ),
+    which: shortlistText(found),
+    details: found.listed.flatMap(({ number, marks }) => marks.map(({ text }) => `Message ${number}: ${text}`)),
+    doubts: [...new Set(found.listed.flatMap(({ marks }) => marks.map(({ kind }) => kind)))],
   };
 }
 
 function order(messages: readonly ReportedMessage[]): Finding[] {
   const asked = { topic: "order", question: "Does each reply follow what it answers?" } as const;
-  const { which, details } = marked(messages, "order");
+  const { which, details, doubts } = marked(messages, "order");
   if (details.length > 0) {
-    const why = "Messages can cross by chance. A member can also hold one back, and slip it in before a reply.";
-    return [{ ...asked, support: "partial", answer: `Not certain for ${which}`, details: [...details, why] }];
+    const why =
+      "Messages can cross by chance. A member can also slip one in before a reply, or replace one that the others have read but not yet signed.";
+    return [{ ...asked, support: "partial", doubts, answer: `Not certain for ${which}`, details: [...details, why] }];
   }
   if (messages.length === 0 || messages.some(({ written }) => written === undefined)) return [];
-  const how =
-    "Each author signed which message its own follows. That does not prove that it saw or read the earlier ones.";
+  const how = "Each author signed which messages its own follows. That does not prove that it read them.";
   return [{ ...asked, support: "full", answer: "Yes, by each author's own word", details: [how] }];
 }
 
 function dates(messages: readonly ReportedMessage[]): Finding[] {
-  const { which, details } = marked(messages, "dates");
+  const { which, details, doubts } = marked(messages, "dates");
   if (details.length === 0) return [];
   const why =
     "Each author chooses its own dates, and a clock can also be wrong by accident. The order of the messages does not rest on dates.";
   const asked = { topic: "dates", question: "Do the authors' dates fit together?" } as const;
-  return [{ ...asked, support: "partial", answer: `No, see ${which}`, details: [...details, why] }];
+  return [{ ...asked, support: "partial", doubts, answer: `No, see ${which}`, details: [...details, why] }];
 }
 
 /**
@@ -198,21 +178,23 @@ function context(messages: readonly ReportedMessage[]): Finding[] {
   const firstReply = messages.findIndex(({ author }) => author !== messages[0]?.author);
   const bare = firstReply < 0 ? [] : messages.slice(firstReply).filter(({ written }) => written === undefined);
   if (bare.length === 0) return [];
+  const text =
+    "The author's app did not record what it had shown. Another member could have slipped a message in before a “yes”. Rely only on what such a message says in its own words.";
+  const mark: Mark = { kind: "no-context", topic: "order", text };
   return [
     {
       topic: "context",
       support: "none",
+      doubts: ["no-context"],
       question: "Was each reply written after the messages above it?",
-      answer: `Not proven for ${numbersText(bare)}`,
-      details: [
-        "The author's app did not record what it had shown. Another member could have slipped a message in before a “yes”. Rely only on what such a message says in its own words.",
-      ],
+      answer: `Not proven for ${shortlistText(shortlist(bare.map((message) => ({ ...message, marks: [mark] }))))}`,
+      details: [text],
     },
   ];
 }
 
 function wording({ members }: VerifiedExport, messages: readonly ReportedMessage[]): Finding[] {
-  const { which, details } = marked(messages, "wording");
+  const { which, details, doubts } = marked(messages, "wording");
   const alike = namesText(lookalikes(members), members);
   if (details.length === 0 && alike === "") return [];
   const answer = [details.length > 0 && `see ${which}`, alike && `the names ${alike} look alike`].filter(Boolean);
@@ -220,6 +202,7 @@ function wording({ members }: VerifiedExport, messages: readonly ReportedMessage
     {
       topic: "wording",
       support: "partial",
+      doubts: alike === "" ? doubts : ["unclear-member", ...doubts],
       question: "Can it be read as it looks?",
       answer: `Take care: ${answer.join(", and ")}`,
       details: alike === "" ? details : [...details, `${alike} are different members. Check who wrote each message.`],
@@ -234,6 +217,7 @@ function time({ existedBefore }: VerifiedExport): Finding {
     ? {
         ...asked,
         support: "none",
+        doubts: ["undated"],
         answer: "Not proven",
         details: [
           "The server did not date this file, or somebody removed the date.",
@@ -263,6 +247,7 @@ function server(isKeyTrusted: boolean): Finding {
     : {
         ...asked,
         support: "none",
+        doubts: ["unchecked-server"],
         answer: "Not checked yet",
         details: [
           "The names and the date rest on the server, and a forger can run a server too. Get the real server's fingerprint from its operator or from another member, not from the sender of this file.",

@@ -1,8 +1,8 @@
 /** A reader may read only a report's first line. So that line begins with what the signatures prove, and names who signed. */
 import type { VerifiedExport } from "./verify.js";
 import type { AgentAddress } from "../rules/types.js";
-import { hasMore, reachOf } from "./findings.js";
 import { namesText } from "./names.js";
+import { hasMore, misdatedOf, reachOf } from "./reach.js";
 
 /** More members than this are counted. The summary and the findings name them. */
 const NAMES_MAX = 4;
@@ -30,10 +30,15 @@ export function openEndText(result: VerifiedExport): string {
   if (!fromFirstPost) return "the file is only an excerpt";
   if (complete.length === 0) return "nobody has confirmed that none follows";
   const waiting = complete.filter(hasMore);
-  if (waiting.length > 0) return `${whoText(waiting, result)} had unfinished messages`;
   const silent = members.filter(
     ({ agent }) => !complete.some((word) => word.agent === agent && word.posts === posts.length),
   );
-  if (silent.length === 0) return "the confirmations that none follows do not fit the file's date";
-  return `${whoText(silent, result)} ${silent.length === 1 ? "has" : "have"} not confirmed that none follows`;
+  const { postdated, stale } = misdatedOf(result);
+  const reasons = [
+    silent.length > 0 &&
+      `${whoText(silent, result)} ${silent.length === 1 ? "has" : "have"} not confirmed that none follows`,
+    waiting.length > 0 && `${whoText(waiting, result)} had unfinished messages`,
+    postdated.length + stale.length > 0 && "the confirmations that none follows do not fit the file's date",
+  ];
+  return reasons.filter(Boolean).join(", and ");
 }

@@ -46,5 +46,5 @@ export function statesFinding({ states, existedBefore, members }: VerifiedExport
     `The server dated this file on ${timeText(existedBefore)}.`,
     ...states.flatMap((signer) => doubtText(signer, nameOf(signer.agent)) ?? []),
   ];
-  return [{ ...asked, support: "none", answer, details }];
+  return [{ ...asked, support: "none", doubts: ["inactive-signer"], answer, details }];
 }

@@ -2,13 +2,14 @@
  * The reader of a report knows nothing of Conclave. So this file puts the result of an export's verification into everyday English, in
  * which the Registry is "the server" and a post is a "message". Start at `explainExport`.
  */
-import type { ExportProblem, ExportVerification, VerifiedExport } from "./verify.js";
+import type { ExportProblem, ExportVerification } from "./verify.js";
 import { isTidied } from "../rules/display/disguises.js";
 import { identityText, scopeText } from "./devices.js";
+import { doubtsText } from "./doubts.js";
 import { type FileMatching, type ReportedFile, withoutFiles } from "./files.js";
 import type { Finding } from "./finding.js";
 import { findingsOf } from "./findings.js";
-import { openEndText, provenText } from "./headline.js";
+import { provenText } from "./headline.js";
 import { type ReportedMessage, reportMessages } from "./messages.js";
 import { namesText } from "./names.js";
 import type { Repair } from "./restore.js";
@@ -25,7 +26,7 @@ export interface Explanation {
   readonly messages: readonly ReportedMessage[];
   /** The files that the posts name. Empty if the check failed. */
   readonly files: readonly ReportedFile[];
-  /** Empty if the check failed. */
+  /** The gravest first. Empty if the check failed. */
   readonly findings: readonly Finding[];
   /** What even a valid file does not prove. Empty if the check failed. */
   readonly limits: readonly string[];
@@ -83,24 +84,6 @@ const REPAIRS: Record<Repair, string> = {
   spaces: "spaces around lines",
 };
 
-/** The end of the headline, for the first of these findings that the file does not fully support. */
-const doubtsOf = (result: VerifiedExport): (readonly [Finding["topic"], string])[] => [
-  ["server", "the server is not checked yet"],
-  ["states", "a signer may have been retired or suspended before it signed"],
-  ["content", "not every member signed to the end"],
-  ["devices", "it is not clear who took part"],
-  ["order", "a reply may be misread"],
-  ["wording", "the text may mislead"],
-  ["dates", "some dates contradict each other"],
-  ["files", "the attached files are not confirmed"],
-  ["completeness", openEndText(result)],
-  ["time", "the file has no date"],
-  ["context", "some replies do not say what they answer"],
-];
-
-/** The end of the headline for the verdict `wrong-file`. */
-const WRONG_FILE = "a supplied file is the wrong one";
-
 const NO_CONTEXT =
   "Some messages do not say what they follow. For those, the order does not show what their author had seen.";
 
@@ -156,13 +139,11 @@ export function explainExport(
   }
   const { posts, members } = result;
   const findings = findingsOf(result, messages, matching, isKeyTrusted);
-  const weak = findings.filter(({ support }) => support !== "full").map(({ topic }) => topic);
-  const doubt = matching.strays.length > 0 ? WRONG_FILE : doubtsOf(result).find(([topic]) => weak.includes(topic))?.[1];
   const contents = `The file has ${posts.length} ${posts.length === 1 ? "message" : "messages"} between ${namesText(members, members)}.`;
   // An old file is as valid as a new one, so its date belongs beside the verdict.
   const end = findings.find(({ topic, support }) => topic === "completeness" && support === "full");
   return {
-    headline: `${provenText(result, isKeyTrusted)}${doubt === undefined ? "" : `, but ${doubt}`}`,
+    headline: provenText(result, isKeyTrusted) + doubtsText(findings, result),
     summary: [
       contents,
       scopeText(members),
