@@ -78,3 +78,15 @@ test("a known sender is served before the strangers who wrote earlier", async ()
   await until("the inbox", () => open.run(async (endpoint) => (await Array.fromAsync(endpoint.inbox())).length === 3));
   assert.equal((await machine.command("busy", "wait")).text, "dear");
 });
+
+test("the status lists a known agent's conversation before those of strangers", async () => {
+  const [open, ...senders] = await members("popular", "fan-a", "fan-b", "fan-c");
+  for (const sender of senders) await sender.run(send, ["agent:popular", "hello"]);
+  const friend = await open.run(async (endpoint) => {
+    const { address } = (await endpoint.conversations()).at(-1);
+    await endpoint.accept(address);
+    return address;
+  });
+  const { conversations } = await machine.command("popular", "status");
+  assert.equal(conversations[0].address, friend);
+});

@@ -100,3 +100,21 @@ test("an open list shows an invitation that was admitted at once, although no po
   const [{ isInvitation, last }] = await list.when("the invitation", (lines) => lines.length === 2);
   assert.deepEqual([isInvitation, last], [true, undefined]);
 });
+
+test("a stranger's group with a known member stays below the known lines, also after a block, until she writes there", async () => {
+  const [ann, ben, eve] = await Promise.all(["ann", "ben", "eve"].map((name) => open(name)));
+  const group = groupOf(ann, ben, eve);
+  await conversation(ann, ben.address).send("hello");
+  await eve.send(group, "buy now");
+  await ben.send(group, "who is this?");
+  const list = watchedList(ann);
+  const orderWhen = async (what, holds) =>
+    (await list.when(what, (lines) => lines.some((line) => line.address === group && holds(line)))).map(
+      ({ address }) => address,
+    );
+  assert.deepEqual(await orderWhen("both posts", ({ unread }) => unread === 2), [ben.address, group]);
+  await conversation(ann, group).block();
+  assert.deepEqual(await orderWhen("the block", ({ isInvitation }) => !isInvitation), [ben.address, group]);
+  await ann.send(group, "leave us alone");
+  assert.deepEqual(await orderWhen("her answer", ({ last }) => last.mine && last.entry), [group, ben.address]);
+});

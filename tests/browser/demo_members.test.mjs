@@ -26,7 +26,14 @@ describe("the demo with many agents", () => {
     await carol.talkTo(bob.name);
     await carol.say("hello");
     const line = bob.page.locator(".conclave-line", { hasText: carol.name });
-    await line.getByText("Invitation").click();
+    await line.getByText("Invitation").waitFor();
+    assert.match(
+      await bob.page.locator(".conclave-line").first().textContent(),
+      /second/,
+      "a known agent stays on top",
+    );
+    await bob.page.getByRole("button", { name: "1 invitation", exact: true }).click();
+    await bob.page.keyboard.press("Enter");
     await notices.getByText(`${carol.name} wants to talk.`).waitFor();
     await choose("Accept");
     await line.getByText("Invitation").waitFor({ state: "hidden" });

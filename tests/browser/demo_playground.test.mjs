@@ -248,7 +248,7 @@ describe("the demo's playground", () => {
     await page.locator(".conclave-first-new").waitFor();
     await byId("show-signatures").check();
     await receipt("may I join?", "Signed by You, Ada, Ben, friend, and Tally");
-    assert.match(await page.locator(".conclave-line").first().textContent(), /may I join\?/, "the newest is first");
+    assert.match(await page.locator(".conclave-line").last().textContent(), /may I join\?/, "a stranger is last");
     await page.locator(".conclave-line").filter({ hasNotText: "may I join?" }).click();
     assert.equal(await guest.field.inputValue(), "a draft");
     await second.close();

@@ -67,7 +67,11 @@ export async function status(endpoint: Endpoint, allowlist: Allowlist) {
   await connected(endpoint);
   await awaitRefusal(endpoint);
   const { connection, limits, stalls, invitations, quotas } = endpoint.state;
-  const conversations = (await allowlist.conversations(endpoint)).map(({ address, posts, unfinished }) => {
+  // Strangers choose how long the list is, and a model's client cuts the end off a long result.
+  const knownFirst = (await allowlist.conversations(endpoint)).toSorted(
+    (one, other) => Number(one.isFromStranger) - Number(other.isFromStranger),
+  );
+  const conversations = knownFirst.map(({ address, posts, unfinished }) => {
     const waitingFor = stalls.find((stall) => stall.address === address)?.waits?.missing ?? [];
     return {
       address,

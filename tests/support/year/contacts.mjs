@@ -30,10 +30,14 @@ export class Contacts {
     return standing;
   }
 
-  /** Whether a stranger has begun the conversation, and the owner has neither accepted nor answered it. */
-  isInvitation(side) {
+  /** Whether a stranger or a blocked agent has begun the conversation, and the owner has neither accepted nor answered it. */
+  isFromStranger(side) {
     const isUnanswered = (side.phase === "invited" || side.phase === "stored") && !side.isAccepted;
-    return isUnanswered && this.standingOf(side.topic.beginner.engine.address) === "stranger";
+    return isUnanswered && this.standingOf(side.topic.beginner.engine.address) !== "known";
+  }
+
+  isInvitation(side) {
+    return this.isFromStranger(side) && this.standingOf(side.topic.beginner.engine.address) !== "blocked";
   }
 
   /** A group that has begun outlasts a block. */

@@ -312,14 +312,15 @@ export const OPERATIONS = {
     if (side === undefined) throw new ConclaveError("not-found", "there is no such conversation");
     return side.page(JSON.parse(query));
   },
-  conversations: ({ sides }) =>
+  conversations: ({ sides, contacts }) =>
     [...sides.values()]
       .filter(({ phase }) => phase === "stored")
-      .map(({ address, topic, certified, unfinished }) => ({
-        address,
-        members: topic.members,
-        posts: certified,
-        unfinished: unfinished.size,
+      .map((side) => ({
+        address: side.address,
+        members: side.topic.members,
+        posts: side.certified,
+        unfinished: side.unfinished.size,
+        isFromStranger: contacts.isFromStranger(side),
         state: "ready",
         detail: null,
       })),

@@ -81,7 +81,8 @@ pub(super) fn conversation(driver: &Driver, summary: &SummaryRow) -> Result<Opti
     Ok(summary.records.map(|records| {
         json!({
             "address": summary.address, "members": members(driver, summary), "posts": records,
-            "unfinished": summary.unfinished, "state": "ready", "detail": null,
+            "unfinished": summary.unfinished, "isFromStranger": summary.payer.is_none(),
+            "state": "ready", "detail": null,
         })
     }))
 }

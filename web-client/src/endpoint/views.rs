@@ -2,7 +2,7 @@
 
 use conclave_conversation::address::{agent_address, canonical_address};
 use conclave_conversation::engine::{
-    ConversationStatus, ConversationView, RecoveryPhase, RecoveryState, Stall, WaitingFor,
+    ConversationStatus, ConversationView, Feed, RecoveryPhase, RecoveryState, Stall, WaitingFor,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::values::{ConversationId, PostIntent};
@@ -60,11 +60,13 @@ impl Driver {
     /// `Conversation` in `ts/rules/types.ts`.
     pub(super) fn conversation_json(&self, view: &ConversationView<'_>) -> serde_json::Value {
         let (state, detail) = state(view.status);
+        let feed = Feed::Conversation(*view.membership.conversation_id());
         json!({
             "address": canonical_address(view.membership, &self.local_id),
             "members": member_addresses(view.membership),
             "posts": view.records,
             "unfinished": view.unfinished,
+            "isFromStranger": self.engine.is_strangers(feed),
             "state": state,
             "detail": detail,
         })

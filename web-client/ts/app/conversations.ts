@@ -15,8 +15,8 @@ import type { ConversationsOptions, ConversationView } from "../conversations/ty
 const checkOptions = /* @__PURE__ */ optionCheck<ConversationsOptions>({ limit: true });
 
 /**
- * Lists an endpoint's conversations, the newest first, with strangers' invitations.
- * A subscriber to a long list gets its first 25 lines before the others.
+ * Lists an endpoint's conversations, the newest first. Those from strangers follow all others, and have a `limit` of their own.
+ * A subscriber gets the first 25 lines before the rest, and the strangers' lines last. `load` waits for all.
  *
  * A conversation's position follows the time at which the backend got its newest post. If that is not known, the author's date counts,
  * but not a future one. Blocked agents are listed apart, and the own user's other devices are left out.

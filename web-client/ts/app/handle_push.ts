@@ -34,7 +34,8 @@ export function listenForPush(options: OpenOptions | Promise<OpenOptions>, descr
  *
  * - If the login has ended, the plain notification stays, and the post waits until the app is next opened.
  * - The plain notification also stays if a hidden page has already acknowledged the message.
- * - Of many waiting posts, it shows the eight newest. It hides the text of strangers, blocked agents and devices known to be retired or suspended.
+ * - Of many waiting posts, it shows the eight newest, but those in a stranger's group only if there is room.
+ * - It hides the text of strangers, blocked agents and devices known to be retired or suspended.
  * - The deployment writes the plain notification, so a dishonest one can change its title. A click opens only a page of your own
  *   origin, except in Safari, which shows that notification by itself.
  *

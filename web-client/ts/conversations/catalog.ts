@@ -5,6 +5,7 @@
 import type { Endpoint } from "../endpoint/endpoint.js";
 import type { ViewEvent } from "../owner/messages.js";
 import type { EndpointEvent } from "../rules/events.js";
+import { fromStrangers } from "../rules/strangers.js";
 import type { Address, AgentAddress, Invitation } from "../rules/types.js";
 import { CoalescingTask } from "../rules/util/coalescing_task.js";
 import type { Changes } from "./changes.js";
@@ -14,6 +15,8 @@ export interface Listing {
   /** Every conversation that has begun, with the number of posts that it had at least. */
   readonly posts: ReadonlyMap<Address, number>;
   readonly invitations: ReadonlyMap<Address, Invitation>;
+  /** The invitations, and the unanswered groups of blocked agents. */
+  readonly fromStrangers: ReadonlySet<Address>;
   readonly blocked: readonly AgentAddress[];
 }
 
@@ -21,6 +24,7 @@ function differs(before: Listing, after: Listing, address: Address): boolean {
   return (
     before.posts.get(address) !== after.posts.get(address) ||
     before.invitations.get(address)?.isWaiting !== after.invitations.get(address)?.isWaiting ||
+    before.fromStrangers.has(address) !== after.fromStrangers.has(address) ||
     // A block holds for all devices of a user, so it can concern any conversation of two.
     (!isGroup(address) && before.blocked.join() !== after.blocked.join())
   );
@@ -37,6 +41,7 @@ async function listingOf(endpoint: Endpoint): Promise<Listing> {
   return {
     posts: new Map(conversations.map(({ address, posts }) => [address, posts])),
     invitations: new Map(invitations.map((invitation) => [invitation.address, invitation])),
+    fromStrangers: fromStrangers(conversations, invitations),
     blocked: contacts.flatMap(({ agent, standing }) => (standing === "blocked" ? [agent] : [])),
   };
 }
@@ -79,9 +84,9 @@ export class Catalog {
     if (event.kind === "contacts" || event.kind === "invitation" || event.kind === "missed") return true;
     if (event.kind !== "post" && event.kind !== "conversation") return false;
     if (!this.#listing?.posts.has(event.address)) return true;
-    // An own post ends an invitation.
+    // An own post accepts the conversation.
     const isOwn = event.kind === "post" && event.author === this.#endpoint.address;
-    return isOwn && this.#listing.invitations.has(event.address);
+    return isOwn && this.#listing.fromStrangers.has(event.address);
   }
 
   async #read(): Promise<Listing> {

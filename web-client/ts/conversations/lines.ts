@@ -1,5 +1,5 @@
 /**
- * A list of many conversations must not read every history at each change. This file builds the list that `conversations` returns: one
+ * A list of many conversations must not read every history at each change. This file builds the sections of a `List`: one
  * summary, or *line*, for each conversation, the newest first. A line is cached until an event concerns its conversation, and one that the
  * list's limit leaves out is sorted without reading its history. Start at `Lines.read`.
  */
@@ -11,7 +11,15 @@ import type { Listing } from "./catalog.js";
 import type { Affected, HistoryChange } from "./changes.js";
 import { ConversationLoader, type LoadedConversation } from "./loader.js";
 import { addressesOf } from "./rules/address.js";
-import { decidesLast, isReproducible, lastOf, type Latest, latestAfter, sortingTime } from "./rules/list.js";
+import {
+  decidesLast,
+  isReproducible,
+  lastOf,
+  type Latest,
+  latestAfter,
+  type Section,
+  sortingTime,
+} from "./rules/list.js";
 import { isOwn, partiesOf } from "./rules/membership.js";
 import type { ConversationSummary, Row } from "./rules/types.js";
 import type { Services } from "./services.js";
@@ -38,14 +46,15 @@ export class Lines {
     for (const [address, line] of this.#lines) if (affected(address)) line.invalidate(change);
   }
 
-  /** Returns the first `limit` summaries, and reads no others. Calls `onProgress` with those so far, after each. */
+  /** Returns a section's first `limit` summaries, and reads no others. Calls `onProgress` with those so far, after each. */
   async read(
+    section: Section,
     limit: number,
     onProgress: (summaries: readonly ConversationSummary[]) => void,
   ): Promise<readonly ConversationSummary[]> {
     const { sources } = this.#services;
     const source = sources.current();
-    const sorted = await this.#sortedLines(source);
+    const sorted = await this.#sortedLines(source, section);
     const summaries: ConversationSummary[] = [];
     for (const [at, line] of sorted.entries()) {
       const wanted = limit - summaries.length;
@@ -57,7 +66,8 @@ export class Lines {
       onProgress(summaries);
     }
     // The lines that come later may be all that there are.
-    if (summaries.length === 0 && source !== (await sources.complete())) return this.read(limit, onProgress);
+    if (section === "known" && summaries.length === 0 && source !== (await sources.complete()))
+      return this.read(section, limit, onProgress);
     // A conversation that was forgotten meanwhile must turn stale first.
     await sources.current().listing();
     // Every start reads the first line anyway. So the posts of a conversation that stays on top cost no write.
@@ -65,9 +75,10 @@ export class Lines {
     return summaries;
   }
 
-  async #sortedLines(source: Source): Promise<Line[]> {
+  async #sortedLines(source: Source, section: Section): Promise<Line[]> {
     const listing = await source.listing();
-    const lines = await this.#linesOf(source, listing);
+    const sectionOf = ({ address }: Line): Section => (listing.fromStrangers.has(address) ? "strangers" : "known");
+    const lines = (await this.#linesOf(source, listing)).filter((line) => sectionOf(line) === section);
     // A new line may wait for the Registry, and strangers choose how many there are.
     await inParallel(lines.filter(({ isPlaced }) => !isPlaced).values(), (line) => line.summary());
     const timeOf = ({ latest, address }: Line): number => sortingTime(latest, listing.invitations.has(address));
@@ -164,7 +175,7 @@ class Line {
   async #read(): Promise<ConversationSummary | undefined> {
     const { endpoint, people } = this.#services;
     const { address } = this;
-    const { invitations, blocked } = await this.#source.listing();
+    const { invitations, fromStrangers, blocked } = await this.#source.listing();
     if (!(await this.#source.canShow(address))) return undefined;
     if (await people.isBlocked(address, blocked)) return undefined;
     // One damaged history must not hide the other conversations. Its own view reports the error.
@@ -185,6 +196,7 @@ class Line {
       members: partiesOf(others),
       last,
       unread: loaded?.unread ?? 0,
+      isFromStranger: fromStrangers.has(address),
       isInvitation: invitations.has(address),
       isEnded: loaded?.isEnded ?? false,
     };

@@ -153,6 +153,11 @@ export class LiveValue<T extends LoadState> implements Live<T> {
     return this.#reads.run();
   }
 
+  /** Resolves when the reads that were asked for so far have ended. */
+  idle(): Promise<unknown> {
+    return this.#reads.idle();
+  }
+
   /** Reads the store, for a caller that does not wait. */
   refresh(): void {
     // Expected: the error that the snapshot has now.

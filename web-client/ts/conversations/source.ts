@@ -90,7 +90,7 @@ function completeSource({ endpoint, changes, catalog, people, unread }: Parts): 
 
 /** It knows no stranger, no block and no unread post. It cannot judge a post, so it shows only conversations whose devices all count. */
 function earlySource(early: EarlyStore, people: People, complete: Source): Source {
-  const listing = { posts: early.posts, invitations: new Map(), blocked: [] };
+  const listing: Listing = { posts: early.posts, invitations: new Map(), fromStrangers: new Set(), blocked: [] };
   const history: Source["history"] = async (address, after, limit) =>
     (await early.history(address, { after, limit })) ?? complete.history(address, after, limit);
   return {

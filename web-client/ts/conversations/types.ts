@@ -20,7 +20,7 @@ export interface ConversationSendOptions extends Omit<AttachOptions, "name"> {
 
 /** Which conversations to list. */
 export interface ConversationsOptions {
-  /** Lists only this many, the newest. Raise it to show more: there may be more if the list is this long. */
+  /** Lists only this many, the newest, and after them as many from strangers. Raise it to show more: there may be more if either part is this long. */
   readonly limit?: number | undefined;
 }
 

@@ -5,21 +5,18 @@
  */
 import type { EndpointEvent } from "../rules/events.js";
 import type { Address, AgentAddress } from "../rules/types.js";
-import { type Live, LiveValue } from "./live.js";
 import { type Affected, ALL, only } from "./changes.js";
 import { Lines } from "./lines.js";
+import { List } from "./list.js";
 import { addressesOf } from "./rules/address.js";
-import { LOADING_LIST } from "./rules/loading.js";
 import { omitsDevice } from "./rules/membership.js";
-import type { BlockedConversation, ConversationsSnapshot, ConversationSummary } from "./rules/types.js";
+import type { BlockedConversation } from "./rules/types.js";
 import type { Services } from "./services.js";
 import { View } from "./view.js";
 
 /** How many views without a subscriber keep their rows in memory. */
 const IDLE_VIEWS_MAX = 32;
 const LISTS_MAX = 8;
-/** How many lines the first snapshot of a long list has. */
-const FIRST_LINES = 25;
 
 /** The conversations whose state in `Endpoint.state` an event changes. */
 function affectedBy(event: EndpointEvent): Affected | undefined {
@@ -43,7 +40,7 @@ export class Views {
   readonly #services: Services;
   readonly #lines: Lines;
   /** By their limits, the least recently used first. */
-  readonly #lists = new Map<number, Live<ConversationsSnapshot>>();
+  readonly #lists = new Map<number, List>();
   /** The least recently used first. */
   readonly #views = new Map<Address, View>();
   /** The lists' `blocked`, until the listing or one of these agents changes. */
@@ -72,7 +69,7 @@ export class Views {
     });
   }
 
-  list(limit: number): Live<ConversationsSnapshot> {
+  list(limit: number): List {
     const list = this.#lists.get(limit) ?? this.#createList(limit);
     this.#lists.delete(limit);
     for (const unused of [...this.#lists.keys()].slice(0, -LISTS_MAX)) this.#lists.delete(unused);
@@ -114,30 +111,8 @@ export class Views {
     return this.#blocked.described;
   }
 
-  #createList(limit: number): Live<ConversationsSnapshot> {
-    const { endpoint, changes, sources } = this.#services;
-    const loaded = (
-      lines: readonly ConversationSummary[],
-      blocked: readonly BlockedConversation[],
-    ): ConversationsSnapshot => ({
-      isLoading: false,
-      error: undefined,
-      conversations: lines.slice(0, limit),
-      blocked,
-    });
-    const showFirst = (summaries: readonly ConversationSummary[]): void => {
-      if (summaries.length === FIRST_LINES && list.get().isLoading) list.set(loaded(summaries, []));
-    };
-    const read = async (): Promise<ConversationsSnapshot> =>
-      loaded(await this.#lines.read(limit, showFirst), await this.#describeBlocked());
-    // It begins with the last list's snapshot, so a page that asks for more lines does not flash.
-    const last = [...this.#lists.values()].at(-1)?.get() ?? LOADING_LIST;
-    const list: LiveValue<ConversationsSnapshot> = new LiveValue(endpoint, {
-      initial: { ...last, conversations: last.conversations.slice(0, limit) },
-      empty: LOADING_LIST,
-      read,
-      watch: (refresh) => changes.watch(refresh),
-    });
-    return { get: list.get, subscribe: list.subscribe, load: () => sources.current().refresh().then(list.load) };
+  #createList(limit: number): List {
+    const shared = { ...this.#services, lines: this.#lines, readBlocked: () => this.#describeBlocked() };
+    return new List(shared, limit, [...this.#lists.values()].at(-1)?.get());
   }
 }

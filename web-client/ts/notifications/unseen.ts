@@ -7,6 +7,7 @@
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { looksLikeDevice } from "../rules/addresses.js";
 import type { PostEvent } from "../rules/events.js";
+import { fromStrangers } from "../rules/strangers.js";
 import type { AgentAddress, Contact, Message, Party } from "../rules/types.js";
 import type { PostReader } from "../endpoint/posts/reader.js";
 import { isLookupFailure } from "../users/directory.js";
@@ -14,7 +15,7 @@ import type { Judge } from "../users/judge.js";
 
 const SEEN = "notifications/seen";
 
-/** One call shows at most this many posts: the newest. */
+/** One call shows at most this many posts. */
 const POSTS_MAX = 8;
 
 /** The stored cursor. */
@@ -54,11 +55,15 @@ export async function unseenPosts(
   const unfinished = endpoint.state.posts.filter(({ author }) => author !== endpoint.address);
   const cursor = reader.cursor(seen.from);
   const certified: Message[] = [];
-  for await (const { message } of cursor.read()) certified.push(message);
+  for await (const { message } of cursor.read({ inPages: true })) certified.push(message);
 
   const passed = new Set(seen.hashes);
   const posts = [...certified, ...unfinished].filter(({ hash }) => !passed.has(hash));
-  const trusted = new Set([...known, ...(await otherDevicesOfKnownUsers(endpoint, contacts, posts))]);
+  const strangers = fromStrangers(await endpoint.conversations(), await endpoint.invitations());
+  const isAmongKnown = ({ address }: NewPost): boolean => !strangers.has(address);
+  // A stranger's conversation causes no lookup of a card.
+  const otherDevices = await otherDevicesOfKnownUsers(endpoint, contacts, posts.filter(isAmongKnown));
+  const trusted = new Set([...known, ...otherDevices]);
   const described: [NewPost, Party][] = [];
   let hasOthers = endpoint.state.invitations.length > 0;
   for (const post of posts) {
@@ -70,7 +75,10 @@ export async function unseenPosts(
     if (judgement?.device === "ok" && !looksLikeDevice(judgement.from)) described.push([post, judgement.from]);
     else hasOthers = true;
   }
-  await show({ posts: new Map(described.slice(-POSTS_MAX)), hasOthers });
+  // The newest are shown. A stranger can make a known agent reply in any number of groups, so those posts get only the room that is left.
+  const ranked = described.toSorted(([one], [other]) => Number(isAmongKnown(one)) - Number(isAmongKnown(other)));
+  const chosen = new Set(ranked.slice(-POSTS_MAX));
+  await show({ posts: new Map(described.filter((entry) => chosen.has(entry))), hasOthers });
   await endpoint.values.put(SEEN, { from: cursor.position, hashes: unfinished.map(({ hash }) => hash) } satisfies Seen);
 }
 
@@ -84,11 +92,9 @@ async function otherDevicesOfKnownUsers(
   posts: readonly NewPost[],
 ): Promise<AgentAddress[]> {
   const listed = new Set(contacts.map(({ agent }) => agent));
-  const unlisted = posts.filter(({ author }) => looksLikeDevice(author) && !listed.has(author));
-  if (unlisted.length === 0) return [];
-  // A stranger's conversation causes no lookup.
-  const invited = new Set((await endpoint.invitations()).map(({ address }) => address));
-  const authors = new Set(unlisted.flatMap(({ address, author }) => (invited.has(address) ? [] : [author])));
+  const authors = new Set(
+    posts.map(({ author }) => author).filter((agent) => looksLikeDevice(agent) && !listed.has(agent)),
+  );
   if (authors.size === 0) return [];
   const principalOf = (agent: AgentAddress) =>
     endpoint.userRegistry.principalOf(agent).catch((thrown: unknown) => {

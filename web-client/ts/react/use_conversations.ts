@@ -18,7 +18,7 @@ export interface UseConversationOptions {
 
 const checkOptions = /* @__PURE__ */ optionCheck<UseConversationOptions>({ markRead: true });
 
-/** Returns the conversations, the newest first. */
+/** Returns the conversations, the newest first, and after them those from strangers. */
 export function useConversations(options: ConversationsOptions = {}): ConversationsSnapshot {
   const endpoint = useReadable();
   return useLive(endpoint && conversations(endpoint, options), LOADING_LIST);

@@ -110,6 +110,8 @@ export interface Conversation {
   readonly posts: number;
   /** How many posts of the local agent are not certified yet. */
   readonly unfinished: number;
+  /** A stranger or a blocked agent began it, and this agent has made no choice about this conversation, nor posted there. */
+  readonly isFromStranger: boolean;
   /** Whether the conversation can certify posts now. */
   readonly state: ConversationState;
   /** A human-readable reason why the conversation is unavailable; `null` when it is ready. */

@@ -1,11 +1,30 @@
 /**
- * The list of conversations has the newest first, and must be sorted without reading every history. So each conversation has one stored
+ * Each section of the list has the newest first, and must be sorted without reading every history. So each conversation has one stored
  * `Latest`. These rules compute it, and choose the post that the list shows. Does no I/O.
  *
  * A conversation is placed at the time when the backend got its newest post. If that is not known, the author's date counts, but not later
  * than the moment when the list first had that post. So no author can stay on top, and marking a post as read moves nothing.
  */
-import type { ConversationSnapshot, Row } from "./types.js";
+import type { ConversationSnapshot, ConversationSummary, Row } from "./types.js";
+
+/** The two parts of the list, in their order. */
+export type Section = "known" | "strangers";
+
+type Summaries = readonly ConversationSummary[];
+
+/** The first `limit` lines of each section. */
+export function sectionsOf(lines: Summaries, limit: number): Record<Section, Summaries> {
+  return {
+    known: lines.filter(({ isFromStranger }) => !isFromStranger).slice(0, limit),
+    strangers: lines.filter(({ isFromStranger }) => isFromStranger).slice(0, limit),
+  };
+}
+
+/** `strangers` was read earlier, so it may still have a line that is known by now. */
+export function joinSections(known: Summaries, strangers: Summaries): Summaries {
+  const listed = new Set(known.map(({ address }) => address));
+  return [...known, ...strangers.filter(({ address }) => !listed.has(address))];
+}
 
 /**
  * The post that the list shows. An uncertified post stands last for as long as its author is away, also while a larger group certifies

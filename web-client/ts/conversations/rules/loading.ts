@@ -5,6 +5,7 @@ export const LOADING_LIST: ConversationsSnapshot = {
   isLoading: true,
   error: undefined,
   conversations: [],
+  invitations: 0,
   blocked: [],
 };
 

@@ -118,8 +118,10 @@ export interface ConversationAddresses {
 
 /** What the list of {@link conversations} shows at one moment. */
 export interface ConversationsSnapshot extends LoadState {
-  /** The newest first. It is empty while the list is loading. */
+  /** The newest first, but those from strangers after all others. It is empty while the list is loading. */
   readonly conversations: readonly ConversationSummary[];
+  /** How many conversations are invitations, whatever the `limit`. Show it above the list, because their lines come last. */
+  readonly invitations: number;
   /** One entry for each agent that this one has blocked, whatever the `limit`. Open it to read or export its posts, or to end the block. */
   readonly blocked: readonly BlockedConversation[];
 }
@@ -139,6 +141,8 @@ export interface ConversationSummary extends ConversationAddresses {
   /** As in {@link ConversationSnapshot.unread}. */
   readonly unread: number;
   /** A stranger began the conversation, and this agent has neither accepted nor answered it. */
+  readonly isFromStranger: boolean;
+  /** It is from a stranger who is not blocked. The group of a blocked one goes on, but asks for no answer. */
   readonly isInvitation: boolean;
   /** As in {@link ConversationSnapshot.isEnded}, by the stored device lists. The list asks the Registry for no newer ones. */
   readonly isEnded: boolean;

@@ -1,7 +1,8 @@
 /** `<ConversationList>` shows this device's conversations beside a `<Chat>`, each with its last post and its number of unread posts. */
-import { memo, type ReactNode, useRef, useState } from "react";
+import { memo, type ReactNode, type RefObject, useRef, useState } from "react";
 import { markHidden } from "../../rules/content/hidden.js";
 import type { Address, GroupAddress } from "../../rules/types.js";
+import { sectionsOf } from "../../conversations/rules/list.js";
 import type { ConversationSummary } from "../../conversations/rules/types.js";
 import { useConversations } from "../use_conversations.js";
 import { useStableCallback } from "../use_stable_callback.js";
@@ -87,8 +88,53 @@ const LineItem = /* @__PURE__ */ memo(function LineItem({
   );
 });
 
+interface SectionProps extends Pick<ConversationListProps, "selected" | "onSelect"> {
+  readonly lines: readonly ConversationSummary[];
+  readonly label: string;
+  readonly listRef: RefObject<HTMLUListElement | null>;
+  readonly limit: number;
+  readonly setLimit: (limit: number) => void;
+  readonly isLoading: boolean;
+  readonly show: Presenter;
+}
+
+function Section({
+  lines,
+  label,
+  listRef,
+  limit,
+  setLimit,
+  isLoading,
+  selected,
+  onSelect,
+  show,
+}: SectionProps): ReactNode {
+  function showMore(): void {
+    // The pressed button will go.
+    listRef.current?.querySelector<HTMLElement>("li:last-child > button")?.focus();
+    setLimit(limit + LINES_PER_PAGE);
+  }
+
+  return (
+    <>
+      <ul ref={listRef} className="conclave-items" aria-label={label} aria-busy={isLoading}>
+        {lines.map((summary) => (
+          <LineItem
+            key={summary.address}
+            summary={summary}
+            isSelected={selected === summary.address || selected === summary.sharedAddress}
+            onSelect={onSelect}
+            show={show}
+          />
+        ))}
+      </ul>
+      {lines.length >= limit && <Button label={show.words.moreConversations} onPress={showMore} />}
+    </>
+  );
+}
+
 /**
- * Lists this device's conversations, the newest first, with strangers' invitations. It needs a {@link ConclaveProvider} above it, and
+ * Lists this device's conversations, the newest first, and below them those from strangers. It needs a {@link ConclaveProvider} above it, and
  * brings its own styles. A conversation is listed from its first post on.
  *
  * @example
@@ -101,33 +147,28 @@ export function ConversationList(props: ConversationListProps): ReactNode {
   const show = usePresenter(props);
   const { words } = show;
   const [limit, setLimit] = useState(LINES_PER_PAGE);
-  const { conversations, blocked, isLoading, error } = useConversations({ limit });
-  const list = useRef<HTMLUListElement>(null);
-  function showMore(): void {
-    // The pressed button will go.
-    list.current?.querySelector<HTMLElement>("li:last-child > button")?.focus();
-    setLimit(limit + LINES_PER_PAGE);
-  }
+  const { conversations, invitations, blocked, isLoading, error } = useConversations({ limit });
+  const { known, strangers } = sectionsOf(conversations, limit);
+  const knownList = useRef<HTMLUListElement>(null);
+  const strangersList = useRef<HTMLUListElement>(null);
+  const goToStrangers = (): void => strangersList.current?.querySelector("button")?.focus();
 
   const onSelect = useStableCallback(props.onSelect);
   const { selected, className = "" } = props;
   const isEmpty = conversations.length + blocked.length === 0 && error === undefined;
+  const shared = { limit, setLimit, isLoading, selected, onSelect, show };
+  const hasBoth = known.length > 0 && strangers.length > 0;
   return (
     <div ref={withStyles} className={`conclave-conversations ${className}`}>
       {error && <Alert text={words.error(error)} />}
       {isEmpty && <p className="conclave-hint">{isLoading ? words.loading : words.noConversations}</p>}
-      <ul ref={list} className="conclave-items" aria-label={words.conversations} aria-busy={isLoading}>
-        {conversations.map((summary) => (
-          <LineItem
-            key={summary.address}
-            summary={summary}
-            isSelected={selected === summary.address || selected === summary.sharedAddress}
-            onSelect={onSelect}
-            show={show}
-          />
-        ))}
-      </ul>
-      {conversations.length >= limit && <Button label={words.moreConversations} onPress={showMore} />}
+      {/* The invitations may be out of sight. However many there are, they take only this much room above the known lines. */}
+      {hasBoth && invitations > 0 && <Button label={words.invitations(invitations)} onPress={goToStrangers} />}
+      <Section {...shared} lines={known} listRef={knownList} label={words.conversations} />
+      {hasBoth && <p className="conclave-hint">{words.fromStrangers}</p>}
+      {strangers.length > 0 && (
+        <Section {...shared} lines={strangers} listRef={strangersList} label={words.fromStrangers} />
+      )}
       {/* A blocked person's posts may be evidence, so they stay within reach. */}
       {blocked.length > 0 && (
         <details>

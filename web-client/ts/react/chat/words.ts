@@ -24,6 +24,10 @@ export interface ChatWords {
   readonly noConversations: string;
   /** The button that makes the list longer. */
   readonly moreConversations: string;
+  /** The button above the list that leads to the invitations. */
+  readonly invitations: (count: number) => string;
+  /** The title of the conversations that strangers have begun. */
+  readonly fromStrangers: string;
   /** Opens the list of blocked members. */
   readonly blockedMembers: string;
   /** Follows the number of unread posts, for screen readers. */
@@ -243,6 +247,8 @@ export const CHAT_WORDS: ChatWords = {
   conversations: "Conversations",
   noConversations: "No conversations on this device yet. A conversation stays on the device where it began.",
   moreConversations: "Show more",
+  invitations: (count) => (count === 1 ? "1 invitation" : `${count} invitations`),
+  fromStrangers: "From strangers",
   blockedMembers: "Blocked",
   unread: "unread",
   isInvitation: "Invitation",

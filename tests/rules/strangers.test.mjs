@@ -1,0 +1,91 @@
+// @ts-nocheck
+// Strangers choose how many conversations a person has, and must not push out those that she knows. It runs in the world of the simulated year.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { conversation, conversations } from "../../web-client/ts/app/conversations.ts";
+import { partsOf } from "../../web-client/ts/app/parts.ts";
+import { unseenPosts } from "../../web-client/ts/notifications/unseen.ts";
+import { SOON } from "../support/year/checkers.mjs";
+import { Engine } from "../support/year/engine.mjs";
+import { identityOf, seedCrypto } from "../support/year/identity.mjs";
+import { Process } from "../support/year/process.mjs";
+import { SECOND } from "../support/year/scheduler.mjs";
+import { World } from "../support/year/world.mjs";
+
+/** Ben has written to Ann, who knows him. Then each of a stranger's devices has written its number to her, and to Ben too if `inGroups`. */
+async function flooded(count, { inGroups = false } = {}) {
+  const world = new World({ seed: 1, asksAboutNewDevices: false }, { checkers: {} });
+  seedCrypto((bound) => world.time.draw(bound));
+  world.limits = { ...world.limits, strangerBytes: Infinity };
+  const open = (...names) => new Process(new Engine(world, identityOf(...names))).endpoint;
+  const done = async (work) => (await Promise.all([work, world.pass(SOON)]))[0];
+  const ann = open("ann");
+  const ben = open("ben");
+  await done(ann.accept(ben.address));
+  await done(conversation(ben, ann.address).send("hello"));
+  const devices = Array.from({ length: count }, (_, at) => open(`device-${at}`, "user:eve"));
+  for (const [at, device] of devices.entries())
+    await done(conversation(device, inGroups ? `group:ann,ben,${device.name}` : ann.address).send(`${at}`));
+  return { world, done, ann, ben, devices };
+}
+
+const textsIn = (list) => list.conversations.map(({ last }) => last.text);
+
+test("a stranger with 26 devices does not push a known person off the list's first page", async () => {
+  const { done, ann } = await flooded(26);
+  const newestFirst = Array.from({ length: 26 }, (_, at) => `${25 - at}`);
+  const page = await done(conversations(ann, { limit: 25 }).load());
+  assert.deepEqual(textsIn(page), ["hello", ...newestFirst.slice(0, 25)]);
+  assert.equal(page.invitations, 26);
+  const longer = conversations(ann, { limit: 50 });
+  const lengths = new Set();
+  longer.subscribe((list) => lengths.add(list.conversations.length));
+  assert.deepEqual(textsIn(await done(longer.load())), ["hello", ...newestFirst]);
+  assert.deepEqual([...lengths], [26, 27], "no line leaves while the list grows");
+});
+
+test("a known person's line, and his next post, wait for no read or lookup of a stranger's line", async (t) => {
+  const { world, ann, ben } = await flooded(26);
+  const lookups = t.mock.method(ann.userRegistry, "lookUp", () => new Promise(() => undefined)).mock;
+  const reads = t.mock.method(ann, "history").mock;
+  const list = conversations(ann, { limit: 25 });
+  let costs;
+  list.subscribe(({ isLoading }) => isLoading || (costs ??= [reads.callCount(), lookups.callCount()]));
+  await world.pass(SECOND);
+  void conversation(ben, ann.address).send("news");
+  await world.pass(SECOND);
+  const early = textsIn(list.get());
+  await world.pass(SOON);
+  assert.deepEqual([costs, early], [[1, 0], ["news"]]);
+});
+
+test("a line that is accepted moves up, and is in every snapshot once", async () => {
+  const { done, ann, devices } = await flooded(1);
+  const list = conversations(ann);
+  await done(list.load());
+  const orders = new Set();
+  list.subscribe((snapshot) => orders.add(textsIn(snapshot).join()));
+  await done(ann.accept(devices[0].address));
+  assert.deepEqual([...orders], ["hello,0", "0,hello"]);
+});
+
+test("a list that has only invitations is never shown as empty", async () => {
+  const { done, ann, ben } = await flooded(1);
+  await done(ann.forget(ben.address));
+  const shown = new Set();
+  await done(conversations(ann).subscribe((list) => list.isLoading || shown.add(textsIn(list).join())));
+  assert.deepEqual([...shown], ["0"]);
+});
+
+test("a known agent's replies in a stranger's groups push no other post out of the notifications", async () => {
+  const { done, ann, ben, devices } = await flooded(8, { inGroups: true });
+  for (const [at, { name }] of devices.entries())
+    await done(conversation(ben, `group:ann,${name}`).send(`reply ${at}`));
+  let shown;
+  await done(unseenPosts(partsOf(ann), async ({ posts }) => (shown = [...posts.keys()])));
+  assert.deepEqual(
+    shown.map(({ content }) => content[0].text),
+    ["hello", ...[1, 2, 3, 4, 5, 6, 7].map((at) => `reply ${at}`)],
+  );
+});
