@@ -10,6 +10,7 @@ import { PageCache } from "./page_cache.js";
 import { endingOf, type MemberFacts } from "./rules/membership.js";
 import { RowCache } from "./rules/row_cache.js";
 import { inOrder, needsEarlierPosts, type RowFacts, type ShownPost, uncertifiedIn } from "./rules/rows.js";
+import { lacksAnchor } from "./rules/shown.js";
 import type { Row } from "./rules/types.js";
 import { readable, unreadOf } from "./rules/unread.js";
 import type { Move } from "./rules/window.js";
@@ -112,11 +113,14 @@ export class ConversationLoader {
     };
   }
 
-  /** Reads further back until the rows have the posts that they name. */
+  /** Reads further back until the rows have the posts that they name, and a reply has the post that it must name. */
   async #rowsOf(source: Source, posts: readonly ShownPost[], facts: RowFacts): Promise<readonly Row[]> {
     for (;;) {
-      const rows = this.#rows.rowsOf([...this.#pages.earlier, ...posts], facts);
-      if (!this.#pages.canReadEarlier || !needsEarlierPosts(rows, facts.belowGap !== undefined)) return rows;
+      const loaded = [...this.#pages.earlier, ...posts];
+      const rows = this.#rows.rowsOf(loaded, facts);
+      if (!this.#pages.canReadEarlier) return rows;
+      const hasGap = facts.belowGap !== undefined;
+      if (!needsEarlierPosts(rows, hasGap) && !lacksAnchor(loaded, facts.viewer.address)) return rows;
       await this.#pages.readEarlier(source);
     }
   }

@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from "node:util";
 import * as fc from "fast-check";
 import { RowCache } from "./row_cache.ts";
 import { needsEarlierPosts } from "./rows.ts";
-import { contextOfShown } from "./shown.ts";
+import { contextOfShown, lacksAnchor } from "./shown.ts";
 import { reportMessages } from "../../evidence/messages.ts";
 import { withContext } from "../../rules/content/context.ts";
 import { scaled } from "../../../../tests/support/scale.mjs";
@@ -107,6 +107,11 @@ test("a post in a preview is not called a replacement for what the gap lacks", (
   assert.deepEqual(kindsOf(YES, rowsOf([...certified([HELLO]), ...preview], { belowGap: preview[0] })), ["unchecked"]);
 });
 
+test("a reader who has dropped a notice does not call an honest post a replacement", () => {
+  const yes = yesBelow([HELLO], [FIVE]);
+  assert.deepEqual(kindsOf(yes, rowsOf([...certified([HELLO]), ...announced([yes, ACCEPT])])), ["missing"]);
+});
+
 test("a reply does not quote a hidden post", () => {
   const reply = post(BEN, "No", { after: ASIDE.hash, replyTo: ASIDE.hash });
   const [row] = rowsOf(certified([ASIDE, reply]), { members: [{ agent: CEM, device: "unaccepted" }] });
@@ -119,6 +124,15 @@ test("on a page of her own posts, the next one follows what the last did", () =>
   const history = certified([HELLO, FIVE, ASIDE, ACCEPT, YES]);
   assert.ok(needsEarlierPosts(rowsOf(history.slice(4), { start: 4 }), false));
   assert.deepEqual(contextOfShown(rowsOf(history, { start: 4 }), ANN, history.slice(0, 4)), { after: ACCEPT.hash });
+});
+
+test("a page of her own posts needs the one above it before she answers an announced post", () => {
+  const history = certified([HELLO, post(ANN, "Hi", { after: null })]);
+  const page = [history[1], ...announced([FIVE])];
+  const lacks = [page, [history[0], ...page], [history[1]]].map((posts) => lacksAnchor(posts, ANN));
+  assert.deepEqual(lacks, [true, false, false]);
+  const yes = post(ANN, "yes", contextOfShown(rowsOf(page, { start: 1 }), ANN, [history[0]]));
+  assert.deepEqual(marksOf(yes, [...history, FIVE, yes]), []);
 });
 
 test("a yes to more announced posts than a reader hashes is never green", () => {

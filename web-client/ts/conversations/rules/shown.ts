@@ -6,6 +6,7 @@ import type { PostContext } from "../../rules/content/read.js";
 import { announcedOf } from "../../rules/display/digest.js";
 import { readingOf } from "../../rules/display/display.js";
 import type { AgentAddress, HistoryEntry } from "../../rules/types.js";
+import type { ShownPost } from "./rows.js";
 import type { Row } from "./types.js";
 
 /** `earlier` are the posts that the view has read above its rows. */
@@ -17,6 +18,15 @@ export function contextOfShown(
   const settled = settledOf(shown);
   const rest = shown.slice(settled.length).filter(({ author }) => author !== own);
   return { after: afterOf(settled, own, earlier), ...(rest.length > 0 && { announced: announcedOf(rest) }) };
+}
+
+/**
+ * Whether the loaded posts of other members are all uncertified. A reader counts them from `after`, so an `after` that is too old would
+ * make them look replaced.
+ */
+export function lacksAnchor(loaded: readonly ShownPost[], own: AgentAddress): boolean {
+  const first = loaded.find(({ author }) => author !== own);
+  return first !== undefined && "stage" in first;
 }
 
 /** The certified posts before the first gap. Only for these does one hash stand for all posts above it. */

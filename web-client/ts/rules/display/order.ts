@@ -58,7 +58,9 @@ function findAnnounced(transcript: Transcript, anchor: number, announced: Announ
   const found = transcript.authors.flatMap((author) => transcript.below(anchor, author, announced.posts[author] ?? 0));
   if (found.length < total) return "missing";
   const posts = found.map((index) => transcript.at(index));
-  return matches(announced, posts) ? found : "other-posts";
+  if (matches(announced, posts)) return found;
+  // This reader may have dropped a notice that the author got, so only certified posts show a replacement.
+  return posts.every(({ position }) => position !== undefined) ? "other-posts" : "missing";
 }
 
 /** A view asks again at each signature, and mostly about the same posts. */
