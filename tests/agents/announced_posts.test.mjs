@@ -1,0 +1,182 @@
+// A reply to posts that were only announced, with real endpoints and a real liar (decision 0090). Ann's view and her own export must
+// mark it if it stands below other posts than she was shown, and only then.
+
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { conversation } from "../../target/client-package/dist/app.js";
+import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
+import { checkExport } from "../../target/client-package/dist/verify.js";
+import { Liar } from "../support/liar.mjs";
+import { Machine } from "../support/machine.mjs";
+import { Relay } from "../support/relay.mjs";
+import { SOON_MS, until } from "../support/until.mjs";
+
+const OFFER = "I offer 5 million";
+const LOWER_OFFER = "I offer 3 million";
+const QUESTION = "Do you accept?";
+const YES = "Yes";
+
+const machine = new Machine();
+before(() => machine.start());
+after(() => machine.stop());
+
+const placeOf = (name) => ({ url: machine.url, name, store: machine.file(`${name}.db`) });
+const kindsOf = ({ marks }) => marks.map(({ kind }) => kind);
+
+/** A post of an author who has seen nothing of the others. Without a context, no export would be green. */
+const post = (text) => withContext(text, { at: Date.now(), after: null });
+
+/** A person's page with one open conversation. */
+class Page {
+  /** The kinds of all marks that it has ever shown. */
+  everMarked = new Set();
+
+  constructor(t, name, address) {
+    Object.assign(this, { name, address });
+    t.after(() => this.close());
+  }
+
+  async open(options) {
+    this.endpoint = await Endpoint.open({ ...placeOf(this.name), ...options });
+    this.view = conversation(this.endpoint, this.address);
+    this.unsubscribe = this.view.subscribe(({ rows }) => {
+      for (const kind of rows.flatMap(kindsOf)) this.everMarked.add(kind);
+    });
+  }
+
+  async close() {
+    this.unsubscribe();
+    await this.endpoint.close();
+  }
+
+  async reopen() {
+    await this.close();
+    await this.open();
+  }
+
+  row(text, status) {
+    const isWanted = (row) => row.text === text && row.status === status;
+    return until(`"${text}" to be ${status}`, () => this.view.get().rows.find(isWanted), 4 * SOON_MS);
+  }
+
+  async reply(to, text) {
+    await this.row(to, "sent");
+    await this.view.send(text);
+    await this.row(text, "sent");
+  }
+
+  /** The verdict on her export, and the marks of her yes in it and in her view. */
+  async outcome() {
+    const { endpoint, address } = this;
+    await this.row(YES, "certified");
+    const file = await endpoint.export(address, { confirm: true, within: SOON_MS });
+    const { verdict, messages } = await checkExport(file, { key: await endpoint.registryKey() });
+    const row = await this.row(YES, "certified");
+    return { verdict, report: kindsOf(messages[row.entry.position]), view: kindsOf(row) };
+  }
+}
+
+const GREEN = { verdict: "verified", report: [], view: [] };
+const marked = (...kinds) => ({ verdict: "partial", report: kinds, view: kinds });
+
+let meetings = 0;
+
+/** Ben begins a conversation with Ann and these other people. */
+async function meet(t, ...others) {
+  meetings += 1;
+  const names = ["ben", "ann", ...others].map((name) => `${name}-${meetings}`);
+  const group = `group:${names}`;
+  const ben = await Liar.open(t, placeOf(names[0]));
+  const pages = names.slice(1).map((name) => new Page(t, name, group));
+  await Promise.all(pages.map((page) => page.open()));
+  await ben.endpoint.send(group, post("Hello"));
+  for (const page of pages) await page.view.accept();
+  return { group, ben, ann: pages[0], others: pages.slice(1) };
+}
+
+test("a yes is marked if another offer is certified under the id of the one that she was shown", async (t) => {
+  const { group, ben, ann } = await meet(t);
+  const [offer, question] = await ben.announce(group, [OFFER, QUESTION].map(post));
+  await ann.reply(QUESTION, YES);
+  await ann.close();
+  await ben.certify(group, [{ ...offer, content: post(LOWER_OFFER) }, question]);
+  await ann.open();
+  assert.deepEqual(await ann.outcome(), marked("other-posts"));
+  await ann.reopen();
+  assert.deepEqual(kindsOf(await ann.row(YES, "certified")), ["other-posts"]);
+});
+
+test("a yes is marked if a post that she was not shown is certified before those that she was", async (t) => {
+  const { group, ben, ann } = await meet(t);
+  const announced = await ben.announce(group, [OFFER, QUESTION].map(post));
+  await ann.reply(QUESTION, YES);
+  await ben.certify(group, [{ content: post("All prices are in cents") }, ...announced]);
+  await ann.row(QUESTION, "certified");
+  // Her post no longer waits for his, so it may stand between them, and have a second mark.
+  const { verdict, report, view } = await ann.outcome();
+  assert.deepEqual([verdict, report.includes("other-posts"), view], ["partial", true, report]);
+});
+
+test("a yes is marked although the replaced offer is more than a page above it", async (t) => {
+  const { group, ben, ann } = await meet(t);
+  const clauses = Array.from({ length: ann.endpoint.limits.rowsPerPage }, (_, at) => `Clause ${at}`);
+  const [offer, ...rest] = await ben.announce(group, [OFFER, ...clauses, QUESTION].map(post));
+  await ann.reply(QUESTION, YES);
+  await ben.certify(group, [{ ...offer, content: post(LOWER_OFFER) }, ...rest]);
+  assert.deepEqual(await ann.outcome(), marked("other-posts"));
+  await ann.reopen();
+  assert.deepEqual(kindsOf(await ann.row(YES, "certified")), ["other-posts"]);
+});
+
+test("a yes is never marked if the posts are certified as announced, also if she reopens before she replies", async (t) => {
+  const { group, ben, ann } = await meet(t);
+  const announced = await ben.announce(group, [OFFER, QUESTION].map(post));
+  await ann.row(QUESTION, "sent");
+  await ann.reopen();
+  await ann.reply(QUESTION, YES);
+  await ben.certify(group, announced);
+  await ann.row(YES, "certified");
+  await ann.reopen();
+  assert.deepEqual([await ann.outcome(), ...ann.everMarked], [GREEN]);
+});
+
+test("among three, a yes to the announced posts of two honest members is never marked", async (t) => {
+  const { group, ben, ann, others } = await meet(t, "cem");
+  const [cem] = others;
+  const announced = await ben.announce(group, [OFFER, QUESTION].map(post));
+  await cem.reply(QUESTION, "I would");
+  await ann.reply("I would", YES);
+  await ben.certify(group, announced);
+  assert.deepEqual([await ann.outcome(), ...ann.everMarked, ...cem.everMarked], [GREEN]);
+});
+
+test("among four, a yes that overtakes the announced posts is marked before and after they are certified", async (t) => {
+  const { group, ben, ann } = await meet(t, "cem", "dora");
+  const announced = await ben.announce(group, [OFFER, QUESTION].map(post));
+  await ann.row(QUESTION, "sent");
+  await ann.view.send(YES);
+  assert.deepEqual(kindsOf(await ann.row(YES, "certified")), ["overtaking"]);
+  await ben.certify(group, announced);
+  await ann.row(QUESTION, "certified");
+  assert.deepEqual(await ann.outcome(), marked("overtaking"));
+});
+
+test("a yes that she writes below the gap of a preview is marked", async (t) => {
+  const { group, ben, ann } = await meet(t, "cem", "dora");
+  await ann.endpoint.settled({ quietMs: 0 });
+  await ann.close();
+  for (let at = 0; at < 40; at++) await ben.endpoint.send(group, post(`Clause ${at}`));
+  await ben.endpoint.send(group, post(QUESTION));
+
+  const link = await Relay.start(machine.url);
+  t.after(() => link.stop());
+  // The stream's first frame passes, and its second does not.
+  const release = link.holdSubscriptionsAfter(250_000);
+  await ann.open({ url: link.url, confirmAddress: true });
+  await ann.row(QUESTION, "sent");
+  const shown = ann.view.get().rows;
+  await ann.view.send(YES, { shown });
+  release();
+  assert.deepEqual(await ann.outcome(), marked("other-posts"));
+  assert.equal(shown.filter(({ followsGap }) => followsGap).length, 1);
+});
