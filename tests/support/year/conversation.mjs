@@ -12,10 +12,23 @@ import { SECOND } from "./scheduler.mjs";
 /** The engine's `STALL_WAIT_MS`. */
 const STALL_MS = 30 * SECOND;
 
+/** A post that nobody has signed yet. */
+export function postOf(author, postId, content) {
+  const json = JSON.stringify(content);
+  const hash = `pit_${digestOf(postId + json)}`;
+  const at = readContent(content).context?.at;
+  return { postId, hash, author, at, content, json, signedBy: [], storedBy: [] };
+}
+
 /** What the deployment has of a conversation. */
 export class Topic {
-  /** The posts, in the order in which the deployment has stored them. */
+  /** The announced posts, in the order in which the deployment has stored their notices. */
+  notices = [];
+  /** The posts, in the order in which they are certified. Only a liar makes them differ from the notices. */
   published = [];
+  /** A post that its author does not propose yet. Those behind it wait. */
+  unproposed;
+  hasLiar = false;
   /** The `Side` that has invited the others. */
   beginner;
   /** Only the first two members can make the secret, and no post leaves without it. */
@@ -53,8 +66,10 @@ class Side {
   /** The members that this one knows to have a used-up quota. */
   #fullMembers = new Set();
   #unpublished = [];
-  /** How many of the published posts this member has read. */
+  /** How many of the notices this member has read. */
   #read = 0;
+  /** The ids of the open and the certified posts. */
+  #met = new Set();
   #isSyncDue = false;
   /** The post that this member has waited for `since` a time, and the `waits` that it has reported. */
   #stall;
@@ -87,10 +102,7 @@ class Side {
       engine.world.noteLimit("unfinishedPosts");
       throw new ConclaveError("certification-unavailable", "too many posts are unfinished", { retryable: true });
     }
-    const json = JSON.stringify(content);
-    const hash = `pit_${digestOf(postId)}`;
-    const at = readContent(content).context?.at;
-    const post = { postId, hash, author: engine.address, at, content, json, signedBy: [], storedBy: [] };
+    const post = postOf(engine.address, postId, content);
     if (key !== undefined) this.byKey.set(key, post);
     this.phase = "stored";
     this.unfinished.add(post);
@@ -166,6 +178,7 @@ class Side {
     if (topic.beginner === undefined) return false;
     if (this.phase === "unknown") {
       this.phase = "invited";
+      this.changedAt = this.engine.world.time.now;
       this.review();
       if (this.engine.contacts.isInvitation(this)) this.engine.tellViews(this, "invitation");
     }
@@ -180,6 +193,7 @@ class Side {
   #publish() {
     const posts = this.#unpublished.splice(0);
     for (const post of posts) {
+      this.topic.notices.push(post);
       this.topic.published.push(post);
       this.engine.world.notePublished(post, this);
       this.#report(post, "sent");
@@ -191,7 +205,8 @@ class Side {
   #advance() {
     const { engine, topic } = this;
     const post = topic.published[this.certified];
-    if (post === undefined || (post.signedBy.length === 0 && post.author !== engine.address)) return false;
+    if (post === undefined || post === topic.unproposed) return false;
+    if (post.signedBy.length === 0 && post.author !== engine.address) return false;
     const add = (members) => !members.includes(engine.address) && members.push(engine.address) > 0;
     const isComplete = (members) => members.length === topic.members.length;
     const hasSigned = add(post.signedBy);
@@ -218,9 +233,9 @@ class Side {
 
   #readNotices() {
     const { engine, topic, address } = this;
-    for (this.#read = Math.max(this.#read, this.certified); this.#read < topic.published.length; this.#read++) {
-      const post = topic.published[this.#read];
-      if (this.open.has(post)) continue;
+    for (; this.#read < topic.notices.length; this.#read++) {
+      const post = topic.notices[this.#read];
+      if (this.#met.has(post.postId)) continue;
       if (engine.contacts.hasRoomForNotice(post, this)) this.#report(post, "sent");
     }
     for (const side of topic.sides) {
@@ -278,6 +293,10 @@ class Side {
     if (before?.stage === stage && countOf(before) === countOf(progress)) return;
     if (before === undefined && post.author !== this.engine.address)
       this.engine.tellViews(this, "arrival", { hash: post.hash, at: 0 });
+    // A proposal takes the place of another text that was announced under its id.
+    if (before === undefined && this.#met.has(post.postId))
+      this.open = new Map(this.open.entries().map(([one, last]) => [one.postId === post.postId ? post : one, last]));
+    this.#met.add(post.postId);
     this.open.set(post, progress);
     this.changedAt = this.engine.world.time.now;
     this.#emitPost(post, progress);

@@ -4,6 +4,8 @@
 import * as fc from "fast-check";
 import { CHECKERS, SOON } from "./checkers.mjs";
 import { commandOf, EVENTS } from "./events.mjs";
+import { LIAR_CHECKERS } from "./liar_checkers.mjs";
+import { LIAR_EVENTS } from "./liar_events.mjs";
 import { OBJECT_CHECKERS } from "./object_checkers.mjs";
 import { OBJECT_EVENTS } from "./object_events.mjs";
 import { DAY, MINUTE } from "./scheduler.mjs";
@@ -62,8 +64,8 @@ const kindOf = ({ message }) => message.split(":")[0];
  */
 export async function liveSeed(seed, { only, explains }) {
   const isObject = only === undefined ? seed % 3 === 0 : only in OBJECT_CHECKERS;
-  const checkers = { ...CHECKERS, ...TALK_CHECKERS, ...(isObject && OBJECT_CHECKERS) };
-  const arbitrary = yearOf({ ...EVENTS, ...TALK_EVENTS, ...(isObject && OBJECT_EVENTS) });
+  const checkers = { ...CHECKERS, ...TALK_CHECKERS, ...LIAR_CHECKERS, ...(isObject && OBJECT_CHECKERS) };
+  const arbitrary = yearOf({ ...EVENTS, ...TALK_EVENTS, ...LIAR_EVENTS, ...(isObject && OBJECT_EVENTS) });
   const shrinksUntil = Date.now() + SHRINKING_MS;
   let last;
   const property = fc.asyncProperty(arbitrary, async (drawn) => {

@@ -18,6 +18,8 @@ const DATA = { type: "data", value: { order: 7 } };
 /** Every post of the year begins with a text that no other has: the name of a series, and a growing number. */
 export const nameOf = ({ content }) => content[0].text;
 
+export const isCalledReplaced = ({ marks }) => marks.some(({ kind }) => kind === "other-posts");
+
 /** The uncertified rows that a snapshot has lost, although it shows their place. */
 function vanished(before, { rows, hasNewer }) {
   const startOf = ([first]) => first?.entry?.position ?? 0;
@@ -78,6 +80,7 @@ export class Page {
     if (visit.side.phase !== "forgotten")
       for (const row of vanished(visit.shown, snapshot)) world.vanishedRows.push({ page: this, side: visit.side, row });
     visit.shown = snapshot;
+    this.#noteGlimpse(visit.side, snapshot.rows);
     const isWaiting = snapshot.members.some(({ isAwaited }) => isAwaited);
     visit.waitingSince = isWaiting ? (visit.waitingSince ?? world.time.now) : undefined;
     if (snapshot.hasOlder) world.noteLimit("rowsPerPage");
@@ -101,6 +104,7 @@ export class Page {
       ...(isLong ? [PADDING] : []),
       ...(world.time.draw(4) === 0 ? [DATA] : []),
     ];
+    world.shownRows.set(name, view.get().rows);
     const facts = { side, isFirst: side.phase !== "stored" };
     const { value } = await this.#call(name, facts, () => view.send(content), facts.isFirst ? FIRST_POST_MS : 0);
     if (value !== undefined) world.posts.push({ name, side, hash: value.hash, at: world.time.now });
@@ -169,6 +173,12 @@ export class Page {
   /** The rows must have at least the `certified` posts. */
   #noteReading(side, certified, rows) {
     this.#world.readings.push({ page: this, side, certified, rows });
+    this.#noteGlimpse(side, rows);
+  }
+
+  /** Records rows that may be gone when the checkers look. Checking every snapshot would take most of a year's time. */
+  #noteGlimpse(side, rows) {
+    if (side.topic.hasLiar || rows.some(isCalledReplaced)) this.#world.glimpses.push({ page: this, side, rows });
   }
 
   /** `facts` go into the record of a refusal. The call may take `extraMs` longer than others. */

@@ -126,7 +126,7 @@ function hadDevice(world, user, engine, since) {
 
 const hasRetiredMember = ({ registry }, { topic }) => topic.members.some((member) => registry.isRetired(member));
 
-const describe = (page, side) => `${page.label}'s conversation with ${side.engine.world.labelOf(side.address)}`;
+export const describe = (page, side) => `${page.label}'s conversation with ${side.engine.world.labelOf(side.address)}`;
 
 function pagesOf({ pages }) {
   for (const page of pages) if (!page.process.isRunning) pages.delete(page);
@@ -136,11 +136,19 @@ function pagesOf({ pages }) {
 /** Whether a page has had the time to show the last change of a conversation. */
 const isSettled = (world, side, since) => isOverdue(world, side.changedAt, side.engine.contacts.changedAt, since);
 
-function* visitsOf(world) {
+export function* visitsOf(world) {
   for (const page of pagesOf(world))
     for (const { view, side, usedAt, waitingSince } of page.visits.values())
       if (side.phase !== "forgotten")
         yield { page, side, waitingSince, snapshot: view.get(), isSettled: isSettled(world, side, usedAt) };
+}
+
+/** The messages of the report on a member's history, from a position on. */
+export function messagesOf(side, from) {
+  const [, descriptor, ...records] = side.page({ start: { position: from }, limit: Infinity }).split("\n");
+  const { members } = readDescriptor(descriptor);
+  const posts = records.map((line, position) => entryOf(JSON.parse(line), position, members));
+  return reportMessages({ posts, members: [...members.values()] });
 }
 
 /** By topic: the lines of the report so far. A line's author and parts depend on no other post. */
@@ -150,13 +158,8 @@ const reports = new WeakMap();
 function reportOn(side) {
   if (!reports.has(side.topic)) reports.set(side.topic, []);
   const report = reports.get(side.topic);
-  if (report.length < side.certified) {
-    const [, descriptor, ...records] = side.page({ start: { position: report.length }, limit: Infinity }).split("\n");
-    const { members } = readDescriptor(descriptor);
-    const posts = records.map((line, position) => entryOf(JSON.parse(line), position, members));
-    for (const { author, parts } of reportMessages({ posts, members: [...members.values()] }))
-      report.push({ author: `agent:${author}`, parts });
-  }
+  if (report.length < side.certified)
+    for (const { author, parts } of messagesOf(side, report.length)) report.push({ author: `agent:${author}`, parts });
   return report.slice(0, side.certified);
 }
 

@@ -1,0 +1,80 @@
+// @ts-nocheck
+// The checker of the marks on replies (decision 0090). It has the form of those in `checkers.mjs`.
+//
+// It reads no context and computes no digest. It compares the posts above a reply with the rows that its author's page had when she sent it.
+
+import { isCalledReplaced, nameOf } from "./page.mjs";
+import { describe, messagesOf, visitsOf } from "./talk_checkers.mjs";
+
+export const LIAR_CHECKERS = {
+  "a reply's marks say whether it stands below what its author was shown": (world) => {
+    const checkedRows = new WeakSet();
+    /** By topic: how many posts its last report had. */
+    const reported = new Map();
+    return function* () {
+      const visits = visitsOf(world).map(({ page, side, snapshot }) => ({ page, side, rows: snapshot.rows }));
+      for (const { page, side, rows } of [...world.glimpses.splice(0), ...visits]) {
+        if (checkedRows.has(rows)) continue;
+        checkedRows.add(rows);
+        for (const problem of problemsOfRows(world, side.topic, rows)) yield `${describe(page, side)} ${problem}`;
+      }
+      for (const topic of world.messages.keys()) {
+        // A report reads the whole history, so an honest one must first double.
+        const side = topic.sides.find(
+          ({ certified }) => certified > (reported.get(topic) ?? 0) * (topic.hasLiar ? 1 : 2),
+        );
+        if (side === undefined) continue;
+        reported.set(topic, side.certified);
+        for (const problem of problemsOfReport(world, side))
+          yield `the report on ${world.labelOf(topic.address)} ${problem}`;
+      }
+    };
+  },
+};
+
+/** The rows, below the older posts that are not loaded. Those count as shown. */
+const withOlder = (topic, rows) => [...topic.published.slice(0, rows[0]?.entry?.position ?? 0), ...rows];
+
+const postsBy = (author, posts) => posts.filter((post) => post.author === author);
+const beginsWith = (posts, start) => start.every(({ hash }, index) => posts[index]?.hash === hash);
+
+function* problemsOfRows(world, topic, rows) {
+  const posts = withOlder(topic, rows);
+  const older = posts.length - rows.length;
+  for (const [index, row] of rows.entries()) {
+    // The shop's view may hide a device's posts, and says so.
+    if (row.followsGap) return;
+    // A reply with nobody's row above it seems to answer nothing.
+    const isAlone = older > 0 && rows.slice(0, index).every(({ author }) => author === row.author);
+    if (!isAlone || row.marks.length > 0) yield* problemsOfReply(world, topic, row, posts.slice(0, older + index));
+  }
+}
+
+function* problemsOfReport(world, side) {
+  const { topic, history } = side;
+  for (const [index, { marks }] of messagesOf(side, 0).entries()) {
+    const reply = { ...history[index], marks: marks.filter(({ topic }) => topic === "order") };
+    yield* problemsOfReply(world, topic, reply, history.slice(0, index));
+  }
+}
+
+/** No member chooses how two authors interleave, so each author's posts are compared by themselves. */
+function* problemsOfReply(world, topic, reply, above) {
+  const name = nameOf(reply);
+  const rows = world.shownRows.get(name);
+  // The liar and the shop's handler have no page.
+  if (rows === undefined) return;
+  const shown = withOlder(topic, rows);
+  const others = topic.members.filter((member) => member !== reply.author);
+  const continues = (posts, start) => others.every((one) => beginsWith(postsBy(one, posts), postsBy(one, start)));
+  const isAsShown = continues(above, shown) && continues(shown, above);
+  const kinds = reply.marks.map(({ kind }) => kind);
+  if (!isAsShown && kinds.length === 0) yield `does not mark "${name}"`;
+
+  // Below a gap, or on a page with only her own posts, she may not have seen the older ones.
+  const hasGap = rows.some(({ followsGap }) => followsGap);
+  const mustBePlain = isAsShown && !hasGap && rows.some(({ author }) => author !== reply.author);
+  // Her engine drops a notice that exceeds its author's quota. She was then really shown other posts.
+  const isHonest = !topic.hasLiar && !hasGap && continues(topic.published, shown);
+  if (mustBePlain ? kinds.length > 0 : isHonest && isCalledReplaced(reply)) yield `marks "${name}" as ${kinds}`;
+}
