@@ -133,7 +133,7 @@ test("each post is acknowledged once, although a page marks its rows as read at 
   await fill(await open(t, "fred"), eve, posts);
   const { acknowledge } = eve;
   const acknowledged = [];
-  eve.acknowledge = (id) => (acknowledged.push(id), acknowledge(id));
+  eve.acknowledge = (ids) => (acknowledged.push(...ids), acknowledge(ids));
   const view = conversation(eve, "agent:fred");
   const marks = [];
   t.after(view.subscribe(() => marks.push(view.markRead(), view.markRead())));

@@ -180,7 +180,7 @@ test("a page whose store refuses its read marks does not try again and again", a
   assert.deepEqual([view.get().unread, refusals], [1, 3]);
 });
 
-test("a page reads 300 unread posts from the inbox with five calls, and marks them without a further read", async () => {
+test("a page reads 300 unread posts from the inbox with five calls, and marks them with one", async () => {
   const { world, engine, authors, post } = await readerWith(1);
   const background = new Process(engine);
   for (let count = 0; count < 300; count++) void post(authors[0], `post ${count}`);
@@ -191,7 +191,7 @@ test("a page reads 300 unread posts from the inbox with five calls, and marks th
   page.view.subscribe(({ unread }) => counts.add(unread));
   await world.pass(SOON);
   const { verifiedPosts, history, peekPage, acknowledge } = page.taken();
-  assert.deepEqual([verifiedPosts, history, peekPage, acknowledge], [50, 1, 5, 300]);
+  assert.deepEqual([verifiedPosts, history, peekPage, acknowledge], [50, 1, 5, 1]);
   assert.equal(counts.size, 2, "the page draws no countdown");
   assert.equal(page.list.get().conversations[0].unread, 0);
 });

@@ -285,9 +285,10 @@ export const OPERATIONS = {
   },
   peek: (engine, ...query) => engine.peek(...query),
   peekPage: (engine, from) => engine.peekPage(from),
-  acknowledge(engine, id) {
-    if (!engine.inbox.delete(id)) throw new ConclaveError("not-found", "there is no such delivery");
-    engine.emit({ kind: "acknowledgment", id });
+  acknowledge(engine, wanted) {
+    const ids = wanted.filter((id) => engine.inbox.delete(id));
+    if (ids.length > 0) engine.emit({ kind: "acknowledgment", ids });
+    return ids;
   },
   forget: (engine, agent, bars) => engine.forget(agent, bars),
   startViewEvents: (engine) => void (engine.hasViews = true),

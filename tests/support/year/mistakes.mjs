@@ -147,7 +147,7 @@ export const MISTAKES = {
   },
   "reading-leaves-the-count": {
     file: "web-client/ts/conversations/unread.ts",
-    right: "if (batch.removed > 0) this.#changes.report(only(address));",
+    right: "if (changed.size > 0) this.#changes.report((address) => changed.has(address));",
     wrong: "",
     foundBy: "the list agrees with the conversations",
     seed: 1,

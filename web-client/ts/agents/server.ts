@@ -64,8 +64,8 @@ interface Work extends Job {
   from: AgentAddress | UserAddress;
   /** The event `held` is reported only once for a message. */
   wasHeld?: true;
-  /** Set for the step `finish`. */
-  ending?: { readonly acknowledge: () => Promise<void>; readonly replier?: Replier };
+  /** Set for the step `finish`, if the handler was called. */
+  replier?: Replier;
 }
 
 /** After `hold`, a message is checked again soon. `hold-for-device` waits for a device to be accepted or to answer, which may take days. */
@@ -190,15 +190,15 @@ export class Server {
     const endpoint = this.#endpoint;
     const delivery = await this.#reader.reread(work);
     if (delivery === undefined) return "done";
-    const { standing, message, acknowledge } = delivery;
+    const { standing, message } = delivery;
     const { id, sender } = work;
-    if (standing === "blocked") return this.#skip(work, acknowledge);
+    if (standing === "blocked") return this.#skip(work);
     if (this.#options.admits?.({ message, standing }) === false) return "hold";
     // The name may now belong to someone else, and a handler that trusts names would not notice.
     if (standing !== "known" && endpoint.state.keyChanges.some(({ address }) => address === sender))
       return this.#hold(work, `${sender} is held back, because this name has appeared with two keys`);
     // An earlier run has replied, and ended before the acknowledgment.
-    if ((await endpoint.findSent(message.address, message.hash)) !== undefined) return end(work, { acknowledge });
+    if ((await endpoint.findSent(message.address, message.hash)) !== undefined) return "finish";
 
     const { from, device } = await abortable(this.#judge.check(message.address, message), this.#ending.signal);
     work.from = from;
@@ -209,13 +209,13 @@ export class Server {
       return refusal === undefined ? "handle" : this.#hold(work, refusal);
     }
     this.#emit(work, { kind: "dropped", id, sender, error: new Error(`${sender} is a ${device} device`) });
-    return this.#skip(work, acknowledge);
+    return this.#skip(work);
   }
 
   /** Ends a message that the handler will never get. */
-  async #skip(work: Work, acknowledge: () => Promise<void>): Promise<Next> {
+  async #skip(work: Work): Promise<Next> {
     await this.#gaps.open(work);
-    return end(work, { acknowledge });
+    return "finish";
   }
 
   /** Calls the app. This step occupies one of the `concurrency` slots, so it avoids the network. */
@@ -225,14 +225,15 @@ export class Server {
     // While the message waited for its turn, it may have been acknowledged, or its sender blocked, retired or suspended.
     const delivery = await this.#reader.reread(work);
     if (delivery === undefined || delivery.standing === "blocked") return "check";
-    const { standing, message, acknowledge } = delivery;
+    const { standing, message } = delivery;
     const stored = isUser(from) ? await this.#judge.check(message.address, message, Infinity) : undefined;
     if (stored !== undefined && stored.device !== "ok") return "check";
 
     const followsGap = this.#scheduler.isOvertaking(work) || (await this.#gaps.isOpen(work));
     endpoint.log.debug("handler called", { conversation: message.address, post: work.post });
     const reply = await this.#withTimeout(async (signal) => this.#handler(message, { id, from, standing, signal }));
-    return end(work, { acknowledge, replier: new Replier(endpoint, message, reply, { followsGap }) });
+    work.replier = new Replier(endpoint, message, reply, { followsGap });
+    return "finish";
   }
 
   /** A handler may never return, so this rejects at the deadline even if `handle` ignores its signal. */
@@ -245,9 +246,9 @@ export class Server {
   }
 
   async #finish(work: Work): Promise<Next> {
-    const { id, sender, from, ending } = work;
+    const { id, sender, from, replier } = work;
     try {
-      await ending?.replier?.send({
+      await replier?.send({
         signal: this.#ending.signal,
         onStored: (content) => this.#options.replies?.charge(from, content),
         onDropped: (error) => this.#emit(work, { kind: "reply-dropped", id, sender, error }),
@@ -261,8 +262,8 @@ export class Server {
         "hold-for-device",
       );
     }
-    if (ending?.replier?.hasAdmittedGap) await this.#gaps.close(work);
-    if (ending !== undefined) await this.#reader.acknowledge(ending);
+    if (replier?.hasAdmittedGap) await this.#gaps.close(work);
+    await this.#reader.acknowledge([id]);
     return "done";
   }
 
@@ -291,8 +292,3 @@ export class Server {
 
 const isConversationFull = (thrown: unknown): boolean =>
   hasCode(thrown, "certification-unavailable") && thrown.retryable;
-
-function end(work: Work, ending: NonNullable<Work["ending"]>): Next {
-  work.ending = ending;
-  return "finish";
-}

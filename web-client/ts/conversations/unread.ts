@@ -11,11 +11,10 @@ import type { EndpointEvent } from "../rules/events.js";
 import type { Address } from "../rules/types.js";
 import { CoalescingTask } from "../rules/util/coalescing_task.js";
 import { Deferred } from "../rules/util/deferred.js";
-import { inParallel } from "../rules/util/in_parallel.js";
 import { KeyedQueue } from "../rules/util/keyed_queue.js";
 import { PromiseCache } from "../rules/util/promise_cache.js";
 import { SEEN, seenKey } from "../rules/view_keys.js";
-import type { PostReader } from "../endpoint/posts/reader.js";
+import type { InboxCursor, PostReader } from "../endpoint/posts/reader.js";
 import { ALL, type Changes, only } from "./changes.js";
 import { uncertifiedIn } from "./rules/rows.js";
 import type { Arrival, ReadMarks } from "./rules/unread.js";
@@ -45,8 +44,6 @@ export class Unread {
   readonly #seen = new PromiseCache<Address, ReadonlySet<string>>(SEEN_CACHED);
   /** The hashes of each running call of `see`. They count as read in this tab already. */
   readonly #seeing = new Set<readonly string[]>();
-  /** The running call of `#acknowledge` in each conversation. It reports once, because a render for each post would slow it down. */
-  readonly #batches = new Map<Address, { removed: number }>();
   /** Whether the last call of `see` has failed. A page marks what it shows as unread, so showing the next as read early would loop. */
   #hasFailed = false;
   #index: InboxIndex;
@@ -57,14 +54,14 @@ export class Unread {
     this.#endpoint = endpoint;
     this.#reader = reader;
     this.#changes = changes;
-    this.#index = new InboxIndex(reader);
+    this.#index = new InboxIndex(reader.cursor());
   }
 
   take(event: EndpointEvent | ViewEvent): void {
     // While a read is due, it alone knows the next sequence: a Durable Object renumbers the deliveries that it loads late.
     if (event.kind === "view" && event.stored === "delivery" && !(this.#latestRead && this.#index.append(event)))
       this.invalidate();
-    if (event.kind === "acknowledgment") this.#remove(event.id);
+    if (event.kind === "acknowledgment") this.#remove(event.ids);
     if (event.kind === "value" && event.key.startsWith(SEEN)) {
       const affected = (address: Address): boolean => seenKey(address) === event.key;
       this.#seen.invalidate(affected);
@@ -72,7 +69,7 @@ export class Unread {
     }
     if (event.kind === "missed") {
       this.#seen.invalidate(ALL);
-      this.#index = new InboxIndex(this.#reader);
+      this.#index = new InboxIndex(this.#reader.cursor());
     }
   }
 
@@ -97,7 +94,7 @@ export class Unread {
   }
 
   acknowledge(address: Address, deliveries: readonly Unacknowledged[]): Promise<void> {
-    return this.#writes.run(address, () => this.#acknowledge(address, deliveries));
+    return this.#writes.run(address, () => this.#acknowledge(deliveries));
   }
 
   /** Marks posts as read that may not be certified yet. */
@@ -148,7 +145,7 @@ export class Unread {
         const needed = seen.filter((hash, at) => open.has(hash) || at >= seen.length - SEEN_KEPT);
         return [...new Set([...needed, ...announced])].slice(-SEEN_MAX);
       });
-    await this.#acknowledge(address, deliveries.filter(isRead));
+    await this.#acknowledge(deliveries.filter(isRead));
   }
 
   #seenIn(address: Address): Promise<ReadonlySet<string>> {
@@ -157,36 +154,23 @@ export class Unread {
 
   async #acknowledgeSeen(address: Address): Promise<void> {
     const seen = await this.#seenIn(address);
-    await this.#acknowledge(
-      address,
-      this.#index.of(address).filter(({ hash }) => seen.has(hash)),
-    );
+    await this.#acknowledge(this.#index.of(address).filter(({ hash }) => seen.has(hash)));
   }
 
-  /** Those that reach the engine together share a commit. */
-  async #acknowledge(address: Address, deliveries: readonly Unacknowledged[]): Promise<void> {
+  async #acknowledge(deliveries: readonly Unacknowledged[]): Promise<void> {
     if (deliveries.length === 0) return;
     // After missed events the index is empty until it is read again.
     const index = await this.#currentIndex();
-    const batch = { removed: 0 };
-    this.#batches.set(address, batch);
-    try {
-      await inParallel(deliveries.values(), async ({ id }) => {
-        if (!index.has(id)) return;
-        await this.#reader.acknowledge({ acknowledge: () => this.#endpoint.acknowledge(id) });
-        this.#remove(id);
-      });
-    } finally {
-      this.#batches.delete(address);
-      if (batch.removed > 0) this.#changes.report(only(address));
-    }
+    const ids = deliveries.map(({ id }) => id).filter((id) => index.has(id));
+    if (ids.length === 0) return;
+    await this.#reader.acknowledge(ids);
+    // The event leaves out the deliveries that were gone already.
+    this.#remove(ids);
   }
 
-  #remove(id: string): void {
-    const address = this.#index.remove(id);
-    const batch = address && this.#batches.get(address);
-    if (batch) batch.removed += 1;
-    else if (address !== undefined) this.#changes.report(only(address));
+  #remove(ids: readonly string[]): void {
+    const changed = new Set(ids.flatMap((id) => this.#index.remove(id) ?? []));
+    if (changed.size > 0) this.#changes.report((address) => changed.has(address));
   }
 
   #currentIndex(): Promise<InboxIndex> {
@@ -207,23 +191,21 @@ export class Unread {
 
 /** The deliveries that have been read from the inbox, or have come as events since then. */
 class InboxIndex {
-  readonly #reader: PostReader;
-  /** The `sequence` after that of the last delivery that was added. */
-  #next = 0;
+  readonly #cursor: InboxCursor;
   readonly #byAddress = new Map<Address, Map<string, Unacknowledged>>();
   readonly #addresses = new Map<string, Address>();
   /** The ids that were removed during the running read, whose page may still have them. */
   #removed: Set<string> | undefined;
 
-  constructor(reader: PostReader) {
-    this.#reader = reader;
+  constructor(cursor: InboxCursor) {
+    this.#cursor = cursor;
   }
 
   /** Adds the next delivery. Returns `false` if others may lie before it, so that the inbox must be read. */
   append(delivery: Unacknowledged & { readonly sequence: number }): boolean {
-    if (this.#removed !== undefined || delivery.sequence !== this.#next) return false;
+    if (this.#removed !== undefined || delivery.sequence !== this.#cursor.position) return false;
     this.#add(delivery);
-    this.#next += 1;
+    this.#cursor.skip();
     return true;
   }
 
@@ -231,10 +213,9 @@ class InboxIndex {
   async read(): Promise<void> {
     const removed = (this.#removed = new Set());
     try {
-      for await (const { id, message, sequence } of this.#reader.cursor(this.#next).read({ inPages: true })) {
+      for await (const { id, message } of this.#cursor.read({ inPages: true })) {
         const { address, author, hash } = message;
         if (!removed.has(id)) this.#add({ id, address, author, hash });
-        this.#next = sequence + 1;
       }
     } finally {
       this.#removed = undefined;

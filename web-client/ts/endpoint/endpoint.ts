@@ -672,9 +672,9 @@ export class Endpoint {
     return this.#client.call("startViewEvents", []);
   }
 
-  /** @internal Like `Delivery.acknowledge`, for a caller that has only the id. */
-  acknowledge(id: string): Promise<void> {
-    return this.#client.call("acknowledge", [id]);
+  /** @internal See `PostReader.acknowledge`. */
+  async acknowledge(ids: string[]): Promise<void> {
+    await this.#client.call("acknowledge", [ids]);
   }
 
   /** The current state: the events that {@link Endpoint.events} starts with, as one object. */

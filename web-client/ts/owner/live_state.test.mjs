@@ -64,7 +64,7 @@ describe("the present of an endpoint", () => {
 
   test("passes a write to the store on, and keeps nothing of it", () => {
     const live = new LiveState();
-    for (const change of [{ kind: "value", key: "k" }, { kind: "acknowledgment", id: "1" }, { kind: "contacts" }])
+    for (const change of [{ kind: "value", key: "k" }, { kind: "acknowledgment", ids: ["1"] }, { kind: "contacts" }])
       assert.deepEqual([live.take(change), live.current()], [[change], []]);
   });
 

@@ -29,3 +29,18 @@ test("a full store refuses a value, unless that is exempt from the quota", async
   await valuesOf(endpoint, true).put("a key", 1);
   assert.equal(written.length, 1);
 });
+
+test("a list of deliveries is acknowledged with one event, which has only those that were stored", async () => {
+  const reported = [];
+  const events = new EventHub({}, "a store");
+  events.changed = ({ ids }) => reported.push(ids);
+  const codes = { forgotten: "not-found", refused: "persistence-failed" };
+  const acknowledge = async (id) => {
+    if (id in codes) throw new ConclaveError(codes[id], id);
+  };
+  const endpoint = new LocalEndpoint({ events, handle: { acknowledge } });
+  const many = Array.from({ length: 100 }, (_, at) => `${at}`);
+  assert.deepEqual(await endpoint.call("acknowledge", [["forgotten", ...many]]), many);
+  await assert.rejects(endpoint.call("acknowledge", [["refused", "last"]]), { code: "persistence-failed" });
+  assert.deepEqual(reported, [many, ["last"]]);
+});

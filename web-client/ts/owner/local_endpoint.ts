@@ -16,6 +16,7 @@ import { BEGIN } from "./live_state.js";
 import type { Connection } from "../backend/transport/connection.js";
 import { abortable, linkedController, whenAborted } from "../rules/util/abort.js";
 import { dateWait, deleteArrivals, readArrivals } from "./arrivals.js";
+import { acknowledge } from "./acknowledge.js";
 import { CoreTransport } from "./core_transport.js";
 import { createUpload } from "./create_upload.js";
 import { askForUserId, listAgents } from "./directory.js";
@@ -106,10 +107,7 @@ export const OPERATIONS = {
   subscribe: operation([], ({ handle }) => handle.subscribe()),
   next: operation([Number], ({ handle }, subscription) => handle.next_delivery(subscription)),
   unsubscribe: operation([Number], ({ handle }, subscription) => handle.unsubscribe(subscription)),
-  acknowledge: operation([String], async ({ handle, events }, id) => {
-    await handle.acknowledge(id);
-    events.changed({ kind: "acknowledgment", id });
-  }),
+  acknowledge: operation([strings], acknowledge),
   readValue: operation([String], ({ handle }, key) => readValue(handle.database(), key)),
   listValues: operation([String, String], ({ handle }, ...page) => listValues(handle.database(), ...page)),
   writeValue: operation(

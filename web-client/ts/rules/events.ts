@@ -339,8 +339,8 @@ export interface EndpointState {
 export type StoreChange =
   /** The key of `Endpoint.values` was written or deleted. */
   | { readonly kind: "value"; readonly key: string }
-  /** A message was acknowledged. `id` is that of its `Delivery`. */
-  | { readonly kind: "acknowledgment"; readonly id: string }
+  /** Messages were acknowledged. Each of the `ids` is that of a `Delivery`. */
+  | { readonly kind: "acknowledgment"; readonly ids: readonly string[] }
   /** An agent was accepted, admitted, blocked or unblocked. */
   | { readonly kind: "contacts" }
   /**

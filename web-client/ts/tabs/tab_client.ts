@@ -114,7 +114,7 @@ export class TabClient implements EndpointClient {
 
   async call<O extends Operation>(operation: O, args: ArgumentsOf<O>, signal?: AbortSignal): Promise<ResultOf<O>> {
     const result = await this.#link.call(operation, args, signal);
-    if (operation === "acknowledge") this.#subscription.forget(String(args[0]));
+    if (operation === "acknowledge") for (const id of result as ResultOf<"acknowledge">) this.#subscription.forget(id);
     return result as ResultOf<O>;
   }
 

@@ -4,6 +4,7 @@
  *
  * It yields *deliveries*: messages that come again until the app acknowledges them.
  */
+import { ConclaveError } from "../../rules/errors.js";
 import { settlementOf } from "../../rules/util/settlement.js";
 import type { EndpointClient, DeliverySubscription } from "../../tabs/endpoint_client.js";
 import type { RawDelivery } from "../../owner/messages.js";
@@ -96,7 +97,10 @@ export class Messages implements AsyncReader<Delivery> {
 
 /** @internal */
 export function toDelivery(client: EndpointClient, [id, messageJson, standing, sequence, hash]: RawDelivery): Delivery {
-  const acknowledge = (): Promise<void> => client.call("acknowledge", [id]);
+  const acknowledge = async (): Promise<void> => {
+    const acknowledged = await client.call("acknowledge", [[id]]);
+    if (acknowledged.length === 0) throw new ConclaveError("not-found", "there is no such delivery");
+  };
   const projection = JSON.parse(messageJson) as Message;
   const message = { ...projection, hash, author: projection.sender };
   return { id, sequence: Number(sequence), message, standing, acknowledge };

@@ -5,7 +5,6 @@
  * Each consumer has a cursor of its own, so a slow one delays no other.
  */
 import type { Endpoint } from "../endpoint.js";
-import { hasCode } from "../../rules/errors.js";
 import type { Delivery } from "../../rules/types.js";
 
 /** One consumer's position in the inbox. */
@@ -14,6 +13,8 @@ export interface InboxCursor {
   readonly position: number;
   /** Yields the unacknowledged deliveries from `position` on. The cursor passes a delivery when the next one is asked for. */
   read(options?: { readonly inPages: boolean }): AsyncIterable<Delivery>;
+  /** Passes the delivery at `position`, which the consumer has got in another way. Do not call it during a read. */
+  skip(): void;
 }
 
 /** Reads and acknowledges an endpoint's inbox for all consumers. */
@@ -37,6 +38,9 @@ export class PostReader {
           position = delivery.sequence + 1;
         }
       },
+      skip() {
+        position += 1;
+      },
     };
   }
 
@@ -51,11 +55,8 @@ export class PostReader {
     return done || value.id !== id ? undefined : value;
   }
 
-  /** Removes a delivery from the inbox, unless a consumer in any tab has done so. */
-  async acknowledge({ acknowledge }: Pick<Delivery, "acknowledge">): Promise<void> {
-    await acknowledge().catch((thrown: unknown) => {
-      // Expected: the other consumer came first.
-      if (!hasCode(thrown, "not-found")) throw thrown;
-    });
+  /** Removes deliveries from the inbox, by their ids. One that is gone already is no failure. */
+  acknowledge(ids: string[]): Promise<void> {
+    return this.#endpoint.acknowledge(ids);
   }
 }
