@@ -197,6 +197,19 @@ test("a reply that was written after the last row gives a green export, whose li
   );
 });
 
+test("the export of a conversation with a blocked member has his posts, and does not wait for his confirmation", async () => {
+  const victim = await open("victim");
+  const bully = await open("bully");
+  const view = watched(conversation(victim, bully.address));
+  await conversation(bully, victim.address).send("pay, or else");
+  await view.shows("pay, or else certified");
+  await view.block();
+  const file = await view.export();
+  assert.deepEqual([file.confirmedBy, file.missing], [[], []]);
+  const { messages } = await checkExport(file, { key: await victim.registryKey() });
+  assert.equal(messages[0].parts[0].text, "pay, or else");
+});
+
 test("a forgotten conversation leaves the view, the list and the values", async () => {
   const keeper = await open("keeper");
   const other = await open("other");

@@ -87,6 +87,22 @@ test("another tab's upload delays a sign-out, or makes it fail, but does not del
   await untilRead(reader, leaver.address, "the order");
 });
 
+test("a sign-out also waits for an upload that began under an earlier owner of the store", async () => {
+  await using reader = await program("heir-reader");
+  await using owner = await device("heir");
+  await using leaver = await device("heir");
+  await using upload = await uploading("heir", reader.address);
+  await owner.close();
+  // Both have reached the new owner after this.
+  for (const tab of [upload.tab, leaver]) await tab.contacts();
+  const retired = retireDevice(leaver);
+  // By the end of this lookup, a sign-out that overlooks the post refuses new sends.
+  await leaver.isRegistered("agent:nobody");
+  upload.release();
+  await retired;
+  assert.equal(await upload.outcome, "stored");
+});
+
 test("a tab that does not run the engine stores its sends before it closes", async () => {
   await using reader = await program("guests-reader");
   await using owner = await program("guest");

@@ -60,3 +60,24 @@ test("`settled` also waits for a send that begins during its quiet time", async 
   send.store.resolve();
   assert.equal(await stateAtEnd, "stored");
 });
+
+test("a device's sends share one announcement, and a send repeats one that has failed or ended", async () => {
+  const calls = [];
+  const call = (_operation, _args, signal) => new Promise((_, reject) => calls.push({ signal, reject }));
+  const pending = new PendingSends({ call }, { canSignOut: true });
+  const sends = [begin(pending, "agent:bob"), begin(pending, "agent:eve")];
+  assert.equal(calls.length, 1);
+  calls[0].reject(new ConclaveError("quota-exceeded", "the store is full"));
+  await nextTask();
+  sends.push(begin(pending, "agent:bob"));
+  for (const { store } of sends) {
+    assert.equal(calls[1].signal.aborted, false);
+    store.resolve();
+    await nextTask();
+  }
+  begin(pending, "agent:bob");
+  assert.deepEqual(
+    calls.slice(1).map(({ signal }) => signal.aborted),
+    [true, false],
+  );
+});

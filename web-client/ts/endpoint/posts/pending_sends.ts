@@ -55,7 +55,10 @@ export class PendingSends {
     return this.#run(send, () => work((to, signal) => this.#waitForTurn(send, to, signal)));
   }
 
-  /** Runs a call to the engine, and lists it until it ends or `onStored` gets its post's id. */
+  /**
+   * Runs a call to the engine, and lists it until it ends or `onStored` gets its post's id. A prepared send ends with such a call, and has
+   * two entries meanwhile. That changes no wait, and lets it use the public `Endpoint.send`.
+   */
   track<T>(postId: string, call: () => Promise<T>): Promise<T> {
     return this.#run({ ended: new Deferred(), postId }, call);
   }
