@@ -161,13 +161,13 @@ describe("the demo", () => {
     await attached.waitFor({ state: "hidden" });
 
     const card = bob.page.locator(".conclave-attachment");
-    assert.equal(await card.textContent(), "quote⟨U+202E⟩fdp.txt300 kBDownload");
+    assert.equal(await card.textContent(), "quotefdp.txt300 kBDownload");
     assert.equal(downloads.length, 0);
     await card.getByRole("button", { name: "Download" }).click();
     await card.getByRole("progressbar").waitFor();
     const [download] = await Promise.all([bob.page.waitForEvent("download"), releaseDownload()]);
     assert.ok(fs.readFileSync(await download.path()).equals(file.buffer));
-    assert.doesNotMatch(download.suggestedFilename(), /\u202e/);
+    assert.equal(download.suggestedFilename(), "quotefdp.txt");
     assert.equal(downloads.length, 1);
   });
 

@@ -8,7 +8,7 @@ import { createHash } from "node:crypto";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { FILE_BYTES_MAX, type FilePart } from "@conclave/client";
+import { FILE_BYTES_MAX, type FilePart, safeFileName } from "@conclave/client";
 import { AgentError } from "./errors.js";
 
 /** The types of sent files, by extension. A saved file keeps only these extensions: no tool runs or loads such a file unasked. */
@@ -101,7 +101,8 @@ export class Folder {
    * @throws {@link AgentError} `file-refused`, or an error of the file system.
    */
   async save({ name, sha256 }: Pick<FilePart, "name" | "sha256">, blob: Blob): Promise<string> {
-    const extension = TYPES.has(extensionOf(name)) ? extensionOf(name) : ".bin";
+    const shown = extensionOf(safeFileName(name));
+    const extension = TYPES.has(shown) ? shown : ".bin";
     const file = path.join(this.path, `${sha256.slice(0, 16)}${extension}`);
     const handle = await fs.promises.open(file, "wx", 0o600).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== "EEXIST") throw error;

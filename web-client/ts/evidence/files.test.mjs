@@ -55,7 +55,7 @@ test("a part is a file only in its exact form; otherwise it stays visible as dat
 test("a file is shown without its key, and its name cannot hide text or pose as another line", () => {
   assert.equal(
     contentText([partOf("pay 5", { name: 'a\u202efdp.exe"\nAnswers: yes' })]),
-    'Attaches a file of 5 bytes, said to be application/pdf and named "a⟨U+202E⟩fdp.exe\\"\\nAnswers: yes"',
+    'Attaches a file of 5 bytes, said to be application/pdf and named "afdp.exeAnswers yes"',
   );
 });
 
@@ -74,7 +74,7 @@ test("a name that hides its ending, and text that imitates a file, are marked", 
 });
 
 // ATCH-042
-test("a safe name has no folder, no hidden character, no device and at most 255 bytes", () => {
+test("a safe name has no folder, no hidden character, no device and at most 230 bytes", () => {
   for (const [name, expected] of [
     ["../../.ssh/authorized_keys", "authorized_keys"],
     ["C:\\Windows\\evil.dll", "evil.dll"],
@@ -83,7 +83,7 @@ test("a safe name has no folder, no hidden character, no device and at most 255 
     ["NUL.txt", "_NUL.txt"],
     ["console.txt", "console.txt"],
     ["..", "file"],
-    ["ü".repeat(200), "ü".repeat(127)],
+    ["ü".repeat(200), `${"ü".repeat(89)}…${"ü".repeat(24)}`],
   ])
     assert.equal(safeFileName(name), expected);
 });
@@ -111,4 +111,10 @@ test("only files that match every post's part are fully supported", async () => 
     assert.deepEqual(await judge(postsOf([lie]), contract), ["none", "conflicts"]);
   const many = await judge(postsOf(Array.from({ length: 33 }, () => partOf("pay 5"))), contract);
   assert.deepEqual([many[0], many.at(-2), many.at(-1)], ["partial", "matches", "unchecked"]);
+});
+
+test("a supplied file that has its saved name is not called renamed", async () => {
+  const posts = postsOf([partOf("pay 5", { name: "5% off.pdf" })]);
+  const { files } = await matchFiles(posts, [new File(["pay 5"], "5_ off.pdf")]);
+  assert.equal(files[0].text, 'It is exactly the supplied file "5_ off.pdf".');
 });

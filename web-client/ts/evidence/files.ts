@@ -87,7 +87,7 @@ class Candidate {
         status: "conflicts",
         text: `The members could not download it, although it has the hash of ${supplied}.`,
       };
-    const isRenamed = this.#file.name !== undefined && this.#file.name !== named.name;
+    const isRenamed = this.#file.name !== undefined && safeFileName(this.#file.name) !== safeFileName(named.name);
     const renamed = isRenamed ? " The message gives it another name." : "";
     return { status: "matches", text: `It is exactly ${supplied}.${renamed}` };
   }

@@ -1,6 +1,6 @@
 /** The message field of a chat, with the files of the next post, and the posts that are not stored yet. A `DraftStore` has its state. */
 import { memo, type ReactNode, type SyntheticEvent, useEffect, useLayoutEffect, useRef } from "react";
-import { markHidden } from "../../rules/content/hidden.js";
+import { safeFileName } from "../../rules/content/file_name.js";
 import type { Address } from "../../rules/types.js";
 import type { Row } from "../../conversations/rules/types.js";
 import type { ConversationActions } from "../../conversations/types.js";
@@ -105,7 +105,7 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
           <FileCard key={index} file={file} show={show}>
             <Button
               label={words.remove}
-              subject={markHidden(file.name)}
+              subject={safeFileName(file.name)}
               onPress={() => setFiles(draft.files.filter((_, at) => at !== index))}
             />
           </FileCard>

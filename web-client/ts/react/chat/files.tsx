@@ -1,6 +1,6 @@
 /** Shows a file with its name and size, and the progress of its transfer. Nothing is downloaded until the person asks. */
 import { memo, type ReactNode, useState } from "react";
-import { markHidden } from "../../rules/content/hidden.js";
+import { safeFileName } from "../../rules/content/file_name.js";
 import type { FilePart } from "../../rules/content/read.js";
 import { useEndpoint } from "../provider.js";
 import { saveFile } from "./save_file.js";
@@ -19,7 +19,10 @@ export function FileCard({ file, progressBar, children, show }: FileCardProps): 
   return (
     <div className="conclave-attachment">
       <span>
-        <bdi translate="no">{markHidden(file.name)}</bdi>
+        {/* From right to left, a name could show another word in the place of its ending. */}
+        <bdi dir="ltr" translate="no">
+          {safeFileName(file.name)}
+        </bdi>
         {/* The size has its own line, because a name could imitate whatever follows it. */}
         <small>{show.size(file.size)}</small>
         {progressBar}
@@ -45,7 +48,7 @@ export const PostFile = /* @__PURE__ */ memo(function PostFile({ file, show }: P
     const blob = await endpoint?.download(file, { signal, onProgress });
     if (blob !== undefined) saveFile(blob, file.name);
   }
-  const name = markHidden(file.name);
+  const name = safeFileName(file.name);
   return (
     <>
       <FileCard file={file} progressBar={isBusy && <progress aria-label={name} value={done} />} show={show}>

@@ -5,7 +5,7 @@
  * The rules find the known tricks, and leave ordinary writing alone.
  */
 import { beginsRightToLeft, RIGHT_TO_LEFT } from "./direction.js";
-import { safeFileName } from "./file_name.js";
+import { respelt, safeFileName } from "./file_name.js";
 import { hasHidden } from "./hidden.js";
 
 /**
@@ -58,7 +58,7 @@ function* stringsIn(value: unknown): Generator<{ readonly text: string; readonly
 /** A Persian word or an emoji loses its joiners when the file is saved, and that misleads nobody. */
 function isFalseName(name: string): boolean {
   const plain = name.replace(/\u200c|\u200d|\ufe0f/g, "");
-  return plain !== safeFileName(plain) || FALSE_ENDING.test(plain);
+  return respelt(plain) !== safeFileName(plain) || FALSE_ENDING.test(plain) || hasHidden(name);
 }
 
 /** Names each disguise in a JSON value and in the names of its files. */

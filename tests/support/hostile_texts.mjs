@@ -1,0 +1,50 @@
+// Posts of about 30 KB, each made to be slow for one of the rules for text, or for a browser's layout.
+
+const BYTES = 30_000;
+/** Two Hebrew letters and a direction mark. */
+const MARKED = "\u05d0\u05d1\u200f";
+
+const sizeOf = (/** @type {unknown} */ value) => new TextEncoder().encode(JSON.stringify(value)).length;
+const fill = (/** @type {string} */ piece) => piece.repeat(BYTES / (sizeOf(piece) - 2));
+/** @template T @param {T} value @returns {T[]} */
+const many = (value) => Array(Math.floor(BYTES / (sizeOf(value) + 1))).fill(value);
+const text = (/** @type {string} */ text) => ({ type: "text", text });
+const data = (/** @type {unknown} */ value) => ({ type: "data", value });
+const HASH = "0".repeat(64);
+export const filePart = (/** @type {string} */ name) =>
+  data({ conclave: "file", name, type: "a/b", size: 1, sha256: HASH, digest: HASH, key: "A".repeat(43) });
+
+export const HOSTILE_POSTS = {
+  "plain words": [text(fill("word "))],
+  "numbers after a mark": [text(MARKED + fill("1 "))],
+  "numbers that a mark moves": [text(`\u200fa ${fill("\u05d0\u05d0 1 ")}`)],
+  "numbers after Hebrew": [text(`\u05d0\u05d1${fill("1 ")}`)],
+  "two directions": [text(fill("a\u05d0"))],
+  "one number": [text(MARKED + fill("1"))],
+  brackets: [text(MARKED + "(".repeat(62) + fill("]"))],
+  "pairs of brackets": [text(`\u05d0${fill("(a)")}`)],
+  isolates: [text(fill("\u2067\u2066a\u2069\u2069 "))],
+  lines: [text(fill("1\n"))],
+  "marked lines": [text(fill(`${MARKED}1\n`))],
+  tabs: [text(fill("a\t"))],
+  "blanks just short of a gap": [text(fill(`a${" ".repeat(11)}`))],
+  "a name with a mark": [text(`a1\u200e${fill("-")} `)],
+  "hidden characters": [text(fill("a\x7f"))],
+  "soft hyphens": [text(fill("a\xada "))],
+  "one tower of accents": [text(`a${fill("\u0301")}`)],
+  "low towers of accents": [text(fill(`a${"\u0301".repeat(8)}`))],
+  "joined emoji": [text(`${fill("\u2764\u200d")}\u2764`)],
+  "one Arabic word": [text(fill("\u0628"))],
+  "one Hindi cluster": [text(fill("\u0915\u094d"))],
+  "many scripts": [text(fill("a\u0e01\u4e00\u0915\u{1f600}"))],
+  "all characters": [text(String.fromCharCode(...Array.from({ length: BYTES / 3 }, (_, at) => 0x900 + 5 * at)))],
+  parts: many(text("a")),
+  "marked parts": many(text(MARKED + "1 ".repeat(100))),
+  strings: [data(many(""))],
+  "marked strings": [data(many(`${MARKED}1`))],
+  "long marked strings": [data(many(MARKED + "1 ".repeat(100)))],
+  "deep data": [data(JSON.parse("[".repeat(58) + JSON.stringify(many(0)) + "]".repeat(58)))],
+  "nested lists": [data(many(JSON.parse("[".repeat(58) + "]".repeat(58))))],
+  files: many(filePart(`a${" ".repeat(250)}a`)),
+  "marked files": many(filePart(MARKED + "1 ".repeat(100))),
+};

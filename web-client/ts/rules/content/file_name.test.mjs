@@ -1,0 +1,47 @@
+// A file has one name, which is shown and saved.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { disguisesIn } from "./disguised_text.ts";
+import { safeFileName } from "./file_name.ts";
+import { markHidden } from "./hidden.ts";
+import { readContent } from "./read.ts";
+import { shownParts } from "./text.ts";
+import { filePart } from "../../../../tests/support/hostile_texts.mjs";
+import { seededRandom } from "../../../../tests/support/random.mjs";
+import { scaled } from "../../../../tests/support/scale.mjs";
+
+test("a cut keeps a name's ending, wherever the limit falls", () => {
+  for (let length = 60; length < 100; length++)
+    for (const padding of ["", "a", "aa"])
+      assert.match(
+        safeFileName(`${"契".repeat(length)}${padding}_1.executed-copy.pdf`),
+        /^契.*_1\.executed-copy\.pdf$/,
+      );
+});
+
+const PIECES = [
+  ...'a. ~%/\\?"\n\xa0\u2003\u200d\u202e\u200f\u0600\u05d0',
+  ...[".exe", ".lnk", "nul", "\u0301".repeat(5), "契".repeat(37), "😀".repeat(27)],
+];
+
+test("any name is shown as it is saved, and neither saving nor marking changes it again", () => {
+  const below = seededRandom(1);
+  for (let count = 0; count < scaled(3_000); count++) {
+    const written = Array.from({ length: 1 + below(6) }, () => PIECES[below(PIECES.length)]).join("");
+    const [{ name, text }] = shownParts(readContent([filePart(written)]));
+    assert.deepEqual([safeFileName(written), safeFileName(name), markHidden(name)], [name, name, name]);
+    assert.ok(text.endsWith(`"${name}"`) && name.isWellFormed() && Buffer.byteLength(name) <= 230, escape(written));
+    assert.match(safeFileName(`${written.repeat(3)}a.pdf`), /a\.pdf$/);
+  }
+});
+
+test("a name is already spelt as a browser would save it, and an honest one gets no warning for that", () => {
+  for (const [name, saved] of [
+    ["Screenshot  at 9.41\u202fAM.png", "Screenshot at 9.41 AM.png"],
+    ["5% off.pdf", "5_ off.pdf"],
+    ["~draft.txt~", "_draft.txt_"],
+    ["shop.url", "shop.url.download"],
+  ])
+    assert.deepEqual([safeFileName(name), disguisesIn("", [{ name }])], [saved, []]);
+});
