@@ -6,12 +6,13 @@ import { visit } from "./browser/first_visit.mjs";
 import { missed } from "./browser/missed.mjs";
 import { counts, post } from "./browser/post.mjs";
 import { compareStarts, large, start } from "./browser/start.mjs";
+import { texts } from "./browser/texts.mjs";
 import { isComparison } from "./support/builds.mjs";
 import { chosenParts } from "./support/figures.mjs";
 import { RAISED_LIMITS } from "./support/load.mjs";
 
 const WITHOUT_LOGIN = isComparison ? { start: compareStarts } : { start, large, missed };
-const WITH_LOGIN = { post, counts, visit };
+const WITH_LOGIN = { post, counts, visit, ...(!isComparison && { texts }) };
 const PARTS = { ...WITHOUT_LOGIN, ...WITH_LOGIN };
 
 const chosen = chosenParts(Object.keys(PARTS));

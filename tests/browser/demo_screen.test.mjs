@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { before, describe, test } from "node:test";
 import { contentText, Endpoint } from "../../target/client-package/dist/node.js";
 import { AgentWindow } from "../support/browser.mjs";
+import { HOSTILE_POSTS } from "../support/hostile_texts.mjs";
 import { seededRandom } from "../support/random.mjs";
 import { inBrowser } from "../support/suite.mjs";
 
@@ -44,7 +45,7 @@ function visibleText(element) {
 }
 
 describe("a chat on a small phone", () => {
-  const suite = inBrowser({ shards: 1 });
+  const suite = inBrowser({ shards: 1, variables: { CONCLAVE_FILES_ENABLED: "true" } });
   const posts = Array.from({ length: SEEDS }, (_, seed) => hostileContent(seed));
   let page;
   before(async () => {
@@ -96,5 +97,66 @@ describe("a chat on a small phone", () => {
 
   test("a browser translates no member's name", async () => {
     assert.equal(await page.locator(".conclave-bar h2 bdi").evaluate((name) => name.translate), false);
+  });
+
+  /** Returns a new reader's page, after she has got the posts that `write` returns. */
+  async function pageWith(name, write) {
+    const { url } = suite.deployment;
+    const reader = await AgentWindow.open(await suite.browser.newContext(), url, name);
+    await using writer = await Endpoint.open({ url, name: `${name}-peer`, store: ":memory:" });
+    await reader.talkTo(`${name}-peer`);
+    const contents = await write(writer);
+    for (const content of contents) await writer.send(`agent:${name}`, content);
+    await reader.page
+      .locator('.conclave-post[data-status="certified"]')
+      .nth(contents.length - 1)
+      .waitFor();
+    return reader.page;
+  }
+
+  test("a long text is laid out only near the screen, and does not jump when she scrolls up", async () => {
+    const content = HOSTILE_POSTS["numbers after Hebrew"];
+    const page = await pageWith("scroller", () => [content]);
+    assert.ok((await page.locator(".conclave-post-text").textContent()) === content[0].text);
+    const { skipped, moves } = await page.locator(".conclave-scroller").evaluate(async (scroller) => {
+      const drawn = async () => {
+        for (let frame = 0; frame < 5; frame++) await new Promise(requestAnimationFrame);
+      };
+      await drawn();
+      scroller.scrollTo(0, scroller.scrollHeight);
+      await drawn();
+      const blocks = [...scroller.querySelectorAll(".conclave-block")];
+      // `innerText` leaves out what is not laid out.
+      const skipped = blocks.filter((block) => block.innerText === "").length;
+      const moves = [];
+      while (moves.length < 8) {
+        const { top } = blocks.at(-1).getBoundingClientRect();
+        scroller.scrollBy(0, -200);
+        await drawn();
+        moves.push(blocks.at(-1).getBoundingClientRect().top - top);
+      }
+      return { skipped, moves };
+    });
+    assert.ok(skipped >= 15, `${skipped} blocks`);
+    assert.ok(
+      moves.every((move) => Math.abs(move - 200) <= 2),
+      moves.join(),
+    );
+  });
+
+  test("a file is saved under the name on its card, and the list keeps its ending in sight", async () => {
+    const files = [
+      new File(["x"], "contract", { type: "application/pdf" }),
+      new File(["x"], "~5%  off.txt~", { type: "only/3-million" }),
+      new File(["x"], `${"契".repeat(83)}_1.executed-copy.pdf`),
+    ];
+    const page = await pageWith("saver", (writer) => Promise.all(files.map(async (one) => [await writer.attach(one)])));
+    await page.getByText("only/3-million").waitFor();
+    for (const card of await page.locator(".conclave-attachment").all()) {
+      const [download] = await Promise.all([page.waitForEvent("download"), card.getByRole("button").click()]);
+      assert.equal(download.suggestedFilename(), await card.locator("bdi").textContent());
+    }
+    const line = page.locator(".conclave-last").filter({ hasText: /\.pdf$/ });
+    assert.ok(await line.evaluate(({ clientWidth, scrollWidth }) => clientWidth > 0 && scrollWidth <= clientWidth));
   });
 });

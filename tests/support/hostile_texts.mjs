@@ -8,6 +8,9 @@ const sizeOf = (/** @type {unknown} */ value) => new TextEncoder().encode(JSON.s
 const fill = (/** @type {string} */ piece) => piece.repeat(BYTES / (sizeOf(piece) - 2));
 /** @template T @param {T} value @returns {T[]} */
 const many = (value) => Array(Math.floor(BYTES / (sizeOf(value) + 1))).fill(value);
+/** Equal strings would be judged only once. */
+const numbered = (/** @type {string} */ start, /** @type {number} */ count) =>
+  Array.from({ length: count }, (_, at) => start + at);
 const text = (/** @type {string} */ text) => ({ type: "text", text });
 const data = (/** @type {unknown} */ value) => ({ type: "data", value });
 const HASH = "0".repeat(64);
@@ -20,6 +23,8 @@ export const HOSTILE_POSTS = {
   "numbers that a mark moves": [text(`\u200fa ${fill("\u05d0\u05d0 1 ")}`)],
   "numbers after Hebrew": [text(`\u05d0\u05d1${fill("1 ")}`)],
   "two directions": [text(fill("a\u05d0"))],
+  "just within the budget": [text(`\u05d0 \u200e-1 ${"1 ".repeat(990)}`), text(`\u05d0 \u200e-1 ${"1 ".repeat(220)}`)],
+  "numbers in Latin lines": [text(fill("\u05d0\u05d11 1abc\n"))],
   "one number": [text(MARKED + fill("1"))],
   brackets: [text(MARKED + "(".repeat(62) + fill("]"))],
   "pairs of brackets": [text(`\u05d0${fill("(a)")}`)],
@@ -39,10 +44,10 @@ export const HOSTILE_POSTS = {
   "many scripts": [text(fill("a\u0e01\u4e00\u0915\u{1f600}"))],
   "all characters": [text(String.fromCharCode(...Array.from({ length: BYTES / 3 }, (_, at) => 0x900 + 5 * at)))],
   parts: many(text("a")),
-  "marked parts": many(text(MARKED + "1 ".repeat(100))),
-  strings: [data(many(""))],
-  "marked strings": [data(many(`${MARKED}1`))],
-  "long marked strings": [data(many(MARKED + "1 ".repeat(100)))],
+  "marked parts": numbered(MARKED + "1 ".repeat(100), 125).map(text),
+  strings: [data(numbered("é", 3_400))],
+  "marked strings": [data(numbered(MARKED, 2_200))],
+  "long marked strings": [data(numbered(MARKED + "1 ".repeat(100), 140))],
   "deep data": [data(JSON.parse("[".repeat(58) + JSON.stringify(many(0)) + "]".repeat(58)))],
   "nested lists": [data(many(JSON.parse("[".repeat(58) + "]".repeat(58))))],
   files: many(filePart(`a${" ".repeat(250)}a`)),

@@ -35,3 +35,4 @@ export type { Device } from "./rules/users/device_list.js";
 export type { DeviceCheck, JudgedPost, Judgement } from "./users/rules/judgement.js";
 export type { ShownPart } from "./rules/content/text.js";
 export type { Disguise, PostDisplay, PostMark, Quotation } from "./rules/display/types.js";
+export type { PostExcerpt } from "./rules/display/excerpt.js";

@@ -26,6 +26,7 @@ export type { Values } from "./endpoint/values.js";
 export { withContext } from "./rules/content/context.js";
 export { FILE_BYTES_MAX } from "./rules/content/fields.js";
 export { safeFileName } from "./rules/content/file_name.js";
+export { textBlocks } from "./rules/content/blocks.js";
 export { markedJson, markHidden } from "./rules/content/hidden.js";
 export {
   type AnnouncedPosts,

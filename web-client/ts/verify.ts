@@ -28,6 +28,7 @@ export {
   type VerifyOptions,
   type VerifyProgress,
 } from "./evidence/verify.js";
+export { textBlocks } from "./rules/content/blocks.js";
 export { markedJson, markHidden } from "./rules/content/hidden.js";
 export { type ShownPart, timeText } from "./rules/content/text.js";
 export { ConclaveError } from "./rules/errors.js";

@@ -1,5 +1,5 @@
 /** Lists who said what, who signed it and who stored it. */
-import type { Report, ReportedFile, ReportedMessage } from "@conclave/client/verify";
+import { type Report, type ReportedFile, type ReportedMessage, textBlocks } from "@conclave/client/verify";
 import { element } from "../shared/dom.js";
 
 /** How many posts are added at a time, so that a long history does not freeze the page. */
@@ -67,13 +67,19 @@ export function postsView({ messages, files, verdict }: Report, range?: Range): 
   ];
 }
 
+/** In one element, a hostile text would take seconds to lay out. */
+const blocksOf = (text: string): HTMLElement[] =>
+  textBlocks(text).map((block) => element("span", { class: "block" }, block));
+
 /** Everything that a member wrote stands inside a frame, and nothing else does. */
 function postView(
   { number, author, isRetired, written, repliesTo, parts, marks, signers }: ReportedMessage,
   files: readonly ReportedFile[],
 ): HTMLElement {
   const words = parts.map(({ kind, text }) =>
-    kind === "data" ? element("pre", {}, text) : element("p", { class: kind, dir: "auto" }, text),
+    kind === "data"
+      ? element("pre", {}, ...blocksOf(text))
+      : element("p", { class: kind, dir: "auto" }, ...blocksOf(text)),
   );
   return element(
     "li",

@@ -67,6 +67,9 @@ function showsAsRead(text) {
   return hasText(newest) && hasText(line) && line.querySelector(".conclave-badge") === null;
 }
 
+const longTasks = [];
+new PerformanceObserver((tasks) => longTasks.push(...tasks.getEntries())).observe({ type: "longtask" });
+
 window.app = {
   address: async () => (await opened.promise).address,
 
@@ -80,6 +83,13 @@ window.app = {
   },
 
   lines: () => all(".conclave-line").length,
+
+  posts: () => all(".conclave-post").length,
+
+  unread: () => Number.parseInt(all(".conclave-badge")[0]?.textContent),
+
+  /** Returns the milliseconds of each task of 50 or more since the last call. */
+  takeLongTasks: () => longTasks.splice(0).map(({ duration }) => duration),
 
   /** Whether the newest post has this text, and is certified and read. */
   hasRead: (text) => (bare ? lastAcknowledged === text : showsAsRead(text)),

@@ -3,6 +3,7 @@
  * summary, or *line*, for each conversation, the newest first. A line is cached until an event concerns its conversation, and one that the
  * list's limit leaves out is sorted without reading its history. Start at `Lines.read`.
  */
+import { excerptOf } from "../rules/display/excerpt.js";
 import type { Address } from "../rules/types.js";
 import { CoalescingTask } from "../rules/util/coalescing_task.js";
 import { inParallel } from "../rules/util/in_parallel.js";
@@ -21,7 +22,7 @@ import {
   sortingTime,
 } from "./rules/list.js";
 import { isOwn, partiesOf } from "./rules/membership.js";
-import type { ConversationSummary, Row } from "./rules/types.js";
+import type { ConversationSummary, RowHeader } from "./rules/types.js";
 import type { Services } from "./services.js";
 import type { Source } from "./source.js";
 
@@ -194,7 +195,7 @@ class Line {
     return {
       ...addressesOf(address, endpoint.address),
       members: partiesOf(others),
-      last,
+      last: last && { ...last, ...excerptOf(last.content) },
       unread: loaded?.unread ?? 0,
       isFromStranger: fromStrangers.has(address),
       isInvitation: invitations.has(address),
@@ -202,14 +203,14 @@ class Line {
     };
   }
 
-  async #load(): Promise<LoadedConversation> {
-    const short = await this.#loader.read(this.#source, "newest");
+  async #load(): Promise<LoadedConversation<RowHeader>> {
+    const short = await this.#loader.readHeaders(this.#source);
     if (decidesLast(short)) return short;
-    return new ConversationLoader(this.#services, this.address, LAST_POSTS).read(this.#source, "newest");
+    return new ConversationLoader(this.#services, this.address, LAST_POSTS).readHeaders(this.#source);
   }
 
   /** Computes the line's position, and stores it at once if a later start could not compute it again. */
-  async #place({ rows, total }: LoadedConversation, last: Row | undefined): Promise<void> {
+  async #place({ rows, total }: LoadedConversation<RowHeader>, last: RowHeader | undefined): Promise<void> {
     const { endpoint } = this.#services;
     // Estimate: it only orders the list, which must not wait for the deployment.
     const after = (before: Latest | undefined) => latestAfter(before, last, total, endpoint.now());

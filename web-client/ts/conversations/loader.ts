@@ -2,16 +2,18 @@
  * An open conversation and its line in the list of conversations must agree. So both use this class to gather the facts about it: its
  * posts, its members and what is unread. From these, `rowOf` makes the *rows*, the posts as a page shows them.
  */
+import { prepareDisplay } from "../rules/display/display.js";
 import type { PostEvent } from "../rules/events.js";
 import type { Address, HistoryEntry } from "../rules/types.js";
 import { commonPrefixLength } from "../rules/util/common_prefix.js";
+import { yieldToPage } from "../time/yield.js";
 import type { HistoryChange } from "./changes.js";
 import { PageCache } from "./page_cache.js";
 import { endingOf, type MemberFacts } from "./rules/membership.js";
 import { RowCache } from "./rules/row_cache.js";
-import { inOrder, needsEarlierPosts, type RowFacts, type ShownPost, uncertifiedIn } from "./rules/rows.js";
+import { headerOf, inOrder, needsEarlierPosts, type RowFacts, type ShownPost, uncertifiedIn } from "./rules/rows.js";
 import { lacksAnchor } from "./rules/shown.js";
-import type { Row } from "./rules/types.js";
+import type { Row, RowHeader } from "./rules/types.js";
 import { readable, unreadOf } from "./rules/unread.js";
 import type { Move } from "./rules/window.js";
 import type { Services } from "./services.js";
@@ -20,10 +22,12 @@ import type { Unacknowledged } from "./unread.js";
 
 /** How many times of arrival are kept beyond those of the loaded posts. */
 const SPARE_ARRIVALS = 64;
+/** After this much work on texts, the page gets a turn. */
+const SLICE_MS = 10;
 
 /** A conversation at one moment. */
-export interface LoadedConversation {
-  readonly rows: readonly Row[];
+export interface LoadedConversation<R = Row> {
+  readonly rows: readonly R[];
   /** The posts right above the rows, as far as they were read to check or quote what a row names. */
   readonly earlier: readonly HistoryEntry[];
   readonly hasOlder: boolean;
@@ -48,6 +52,7 @@ export class ConversationLoader {
   readonly #address: Address;
   readonly #pages: PageCache;
   readonly #rows = new RowCache();
+  #prepared: readonly ShownPost[] = [];
   /** When the backend got each post, by its hash; 0 if the store does not know. A time is stored with its post, so none changes later. */
   #arrivals = new Map<string, number>();
   /** The source of the last read, and the posts whose times it has looked up. */
@@ -71,7 +76,20 @@ export class ConversationLoader {
   }
 
   /** Make one call at a time. */
-  async read(source: Source, move: Move): Promise<LoadedConversation> {
+  read(source: Source, move: Move): Promise<LoadedConversation> {
+    return this.#read(source, move, (posts, facts) => this.#rowsOf(source, posts, facts));
+  }
+
+  /** Like `read` for the newest posts, but looks at none of their texts. */
+  readHeaders(source: Source): Promise<LoadedConversation<RowHeader>> {
+    return this.#read(source, "newest", async (posts, facts) => posts.flatMap((post) => headerOf(post, facts) ?? []));
+  }
+
+  async #read<R>(
+    source: Source,
+    move: Move,
+    rowsOf: (posts: readonly ShownPost[], facts: RowFacts) => Promise<readonly R[]>,
+  ): Promise<LoadedConversation<R>> {
     const { endpoint, people } = this.#services;
     const address = this.#address;
     const listed = (await source.listing()).posts.get(address) ?? 0;
@@ -98,7 +116,7 @@ export class ConversationLoader {
     const bounds = { start: window.start, belowGap: preview.find((post) => all.includes(post)) };
     const facts = { viewer: endpoint, members, ending, checks, unread, arrivals: this.#arrivals, ...bounds };
     return {
-      rows: await this.#rowsOf(source, all, facts),
+      rows: await rowsOf(all, facts),
       earlier: this.#pages.earlier,
       hasOlder: window.start > 0,
       hasNewer,
@@ -115,6 +133,7 @@ export class ConversationLoader {
 
   /** Reads further back until the rows have the posts that they name, and a reply has the post that it must name. */
   async #rowsOf(source: Source, posts: readonly ShownPost[], facts: RowFacts): Promise<readonly Row[]> {
+    await this.#prepare(posts);
     for (;;) {
       const loaded = [...this.#pages.earlier, ...posts];
       const rows = this.#rows.rowsOf(loaded, facts);
@@ -123,6 +142,20 @@ export class ConversationLoader {
       if (!needsEarlierPosts(rows, hasGap) && !lacksAnchor(loaded, facts.viewer.address)) return rows;
       await this.#pages.readEarlier(source);
     }
+  }
+
+  /** The work for one text is bounded, but a stranger can send many. */
+  async #prepare(posts: readonly ShownPost[]): Promise<void> {
+    const { monotonic } = this.#services.endpoint.clock;
+    let since = monotonic();
+    for (const { content } of posts.slice(commonPrefixLength(this.#prepared, posts))) {
+      if (monotonic() - since > SLICE_MS) {
+        await yieldToPage();
+        since = monotonic();
+      }
+      prepareDisplay(content);
+    }
+    this.#prepared = posts;
   }
 
   /** A time that finds no room is read when it is needed. */

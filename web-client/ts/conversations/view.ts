@@ -4,7 +4,7 @@
  * Start at `#read`.
  */
 import type { ExportedHistory, ExportOptions } from "../endpoint/history/ending.js";
-import { contentText } from "../rules/content/text.js";
+import { excerptText } from "../rules/display/excerpt.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { Wait } from "../rules/events.js";
 import type { Address, AgentAddress, Content, GroupAddress, Invitation, SentPost } from "../rules/types.js";
@@ -296,7 +296,7 @@ export class View implements ConversationView {
       .preview()
       .catch(log.onFailure("previewing an invitation", { conversation: this.address }));
     // Without one, the next read asks again.
-    this.#preview = content ? { text: contentText(content) } : "unknown";
+    this.#preview = content ? { text: excerptText(content) } : "unknown";
     if (content) this.#live.refresh();
   }
 }

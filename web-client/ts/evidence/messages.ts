@@ -48,7 +48,8 @@ export interface ReportedMessage {
 /** Each text continues a sentence that ends in "has". */
 const DISGUISE_TEXTS: Readonly<Record<Disguise, string>> = {
   "hidden-text": "hidden characters, shown here between ⟨ and ⟩. Other programs may have shown it differently.",
-  "file-name": "a file whose name hides its ending, or would be saved differently.",
+  "file-name":
+    "a file whose name hides its ending, or had to be changed. Other programs may have shown or saved it differently.",
   "look-alike": "letters that look like others. A program may have read another word than you do.",
   "swapped-numbers":
     "numbers beside right-to-left characters. A screen can show them in another order than a program reads them.",

@@ -5,7 +5,7 @@
 import { openExisting } from "../endpoint/open_in.js";
 import type { Endpoint, OpenOptions } from "../endpoint/endpoint.js";
 import { markHidden } from "../rules/content/hidden.js";
-import { contentText } from "../rules/content/text.js";
+import { excerptText } from "../rules/display/excerpt.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { PostEvent } from "../rules/events.js";
 import { abortable } from "../rules/util/abort.js";
@@ -73,7 +73,7 @@ export async function resubscribe(options: OpenOptions | Promise<OpenOptions>): 
   }
 }
 
-/** The default words of a notification: its author's name, and its text. */
+/** The default words of a notification: its author's name, and the start of its text. */
 function authorAndText(post: PostEvent | Message, from: AgentAddress | UserAddress): PostDescription {
-  return { title: markHidden(from.slice(from.indexOf(":") + 1)), body: contentText(post.content) };
+  return { title: markHidden(from.slice(from.indexOf(":") + 1)), body: excerptText(post.content) };
 }

@@ -5,7 +5,7 @@
  * A conversation is placed at the time when the backend got its newest post. If that is not known, the author's date counts, but not later
  * than the moment when the list first had that post. So no author can stay on top, and marking a post as read moves nothing.
  */
-import type { ConversationSnapshot, ConversationSummary, Row } from "./types.js";
+import type { ConversationSummary, RowHeader } from "./types.js";
 
 /** The two parts of the list, in their order. */
 export type Section = "known" | "strangers";
@@ -30,16 +30,16 @@ export function joinSections(known: Summaries, strangers: Summaries): Summaries 
  * The post that the list shows. An uncertified post stands last for as long as its author is away, also while a larger group certifies
  * later posts. So it must be dated between the last certified post and now.
  */
-export function lastOf(rows: readonly Row[], now: number): Row | undefined {
+export function lastOf(rows: readonly RowHeader[], now: number): RowHeader | undefined {
   const certified = rows.findLast(({ status }) => status === "certified");
   const since = certified?.receivedAt ?? certified?.at;
-  const isLater = ({ receivedAt, at = -Infinity }: Row): boolean =>
+  const isLater = ({ receivedAt, at = -Infinity }: RowHeader): boolean =>
     since === undefined || (receivedAt === undefined ? at >= since && at <= now : receivedAt >= since);
   return rows.findLast((row) => row === certified || isLater(row));
 }
 
 /** Whether these last rows are enough for {@link lastOf}. */
-export const decidesLast = ({ rows, hasOlder }: Pick<ConversationSnapshot, "rows" | "hasOlder">): boolean =>
+export const decidesLast = ({ rows, hasOlder }: { rows: readonly RowHeader[]; hasOlder: boolean }): boolean =>
   !hasOlder || rows.some(({ status }) => status === "certified");
 
 /** A conversation's position in the list. */
@@ -55,7 +55,7 @@ export interface Latest {
 /** The position after a read has found `last`. Its time never goes back. */
 export function latestAfter(
   before: Latest | undefined,
-  last: Pick<Row, "hash" | "at" | "receivedAt"> | undefined,
+  last: Pick<RowHeader, "hash" | "at" | "receivedAt"> | undefined,
   posts: number,
   now: number,
 ): Latest {
@@ -65,7 +65,7 @@ export function latestAfter(
 }
 
 /** Whether a later read of `last` gives this position's time again. It does not if the list's own clock, or an earlier post, has decided. */
-export function isReproducible({ time }: Latest, last: Pick<Row, "at" | "receivedAt"> | undefined): boolean {
+export function isReproducible({ time }: Latest, last: Pick<RowHeader, "at" | "receivedAt"> | undefined): boolean {
   return last?.receivedAt === undefined ? last?.at === time : last.receivedAt >= time;
 }
 

@@ -4,13 +4,14 @@
  *
  * A *row* is a post that is ready to show. An *announced* post is one that members can read before it is certified.
  */
+import { readContext } from "../../rules/content/read.js";
 import { type AuthorState, displayOf, readingOf } from "../../rules/display/display.js";
 import type { Transcript, TranscriptPost } from "../../rules/display/transcript.js";
 import type { EndpointState, PostEvent } from "../../rules/events.js";
 import type { Address, AgentAddress, HistoryEntry, Post } from "../../rules/types.js";
 import type { DeviceCheck } from "../../users/rules/judgement.js";
 import { isOwn, type MemberFacts, partyOfMember, type Viewer } from "./membership.js";
-import type { Row } from "./types.js";
+import type { Row, RowHeader } from "./types.js";
 
 /** A certified post, or one that is announced or unsent. */
 export type ShownPost = HistoryEntry | PostEvent;
@@ -87,28 +88,40 @@ function stateOf(post: Post, facts: RowFacts): AuthorState {
 const isInWindow = ({ position }: TranscriptPost, { start }: RowFacts): boolean => (position ?? start) >= start;
 
 /** A post has no row if it is above the window, or if its device waits to be accepted. */
-export function rowOf(post: ShownPost, transcript: Transcript, index: number, facts: RowFacts): Row | undefined {
-  if (!isInWindow(post, facts) || stateOf(post, facts) === "hidden") return undefined;
+export function headerOf(post: ShownPost, facts: RowFacts): RowHeader | undefined {
+  const state = stateOf(post, facts);
+  if (!isInWindow(post, facts) || state === "hidden") return undefined;
   const { author, content, hash, postId } = post;
-  const { context, files } = readingOf(content);
+  const context = readContext(content);
   const member = memberOf(post, facts);
-  const above = index > 0 ? transcript.at(index - 1) : undefined;
-  const followsHidden = above !== undefined && isInWindow(above, facts) && stateOf(above, facts) === "hidden";
   return {
     key: keyOf(post),
     from: partyOfMember(member),
     author,
     mine: isOwn(member, facts.viewer),
-    ...displayOf(transcript, index, (one) => stateOf(one, facts)),
+    at: context?.at,
     replyTo: context?.replyTo,
-    files,
     receivedAt: facts.arrivals.get(hash) || undefined,
     content,
     ...progressOf(post, member, facts.ending),
     isUnread: facts.unread.has(hash),
-    followsGap: post === facts.belowGap || followsHidden,
+    isRetired: state === "retired",
     hash,
     postId,
+  };
+}
+
+/** Adds what a post shows to its header. */
+export function rowOf(post: ShownPost, transcript: Transcript, index: number, facts: RowFacts): Row | undefined {
+  const header = headerOf(post, facts);
+  if (header === undefined) return undefined;
+  const above = index > 0 ? transcript.at(index - 1) : undefined;
+  const followsHidden = above !== undefined && isInWindow(above, facts) && stateOf(above, facts) === "hidden";
+  return {
+    ...header,
+    ...displayOf(transcript, index, (one) => stateOf(one, facts)),
+    files: readingOf(post.content).files,
+    followsGap: post === facts.belowGap || followsHidden,
   };
 }
 

@@ -1,5 +1,6 @@
 /** A page renders a conversation from plain data. These are the public types of that snapshot. */
 import type { FilePart } from "../../rules/content/read.js";
+import type { PostExcerpt } from "../../rules/display/excerpt.js";
 import type { PostDisplay } from "../../rules/display/types.js";
 import type { LoadState } from "./load_state.js";
 import type { PostEvent } from "../../rules/events.js";
@@ -62,6 +63,9 @@ export interface Row extends PostDisplay {
   readonly entry: HistoryEntry | undefined;
 }
 
+/** The fields of a {@link Row} that cost the same for any text. */
+export type RowHeader = Omit<Row, "parts" | "text" | "files" | "quotation" | "marks" | "followsGap">;
+
 /** One agent of a conversation. */
 export interface ConversationMember {
   readonly agent: AgentAddress;
@@ -78,7 +82,7 @@ export interface ConversationInvitation {
   readonly from: Party;
   /** `true` if the conversation is not read until it is accepted. See the option `accept` of `Endpoint.open`. */
   readonly isWaiting: boolean;
-  /** While it waits: the text of the first post, ready to show, once that is fetched. It is not certified. */
+  /** While it waits: the start of the first post, ready to show, once that is fetched. It is not certified. */
   readonly preview: string | undefined;
 }
 
@@ -136,8 +140,8 @@ export interface BlockedConversation extends ConversationAddresses {
 export interface ConversationSummary extends ConversationAddresses {
   /** The other members: the user of each device, and each other agent. */
   readonly members: readonly Party[];
-  /** The newest row. Only the uncertified posts and the last four certified ones are searched. */
-  readonly last: Row | undefined;
+  /** The newest post, with the start of its text. Only the uncertified posts and the last four certified ones are searched. */
+  readonly last: (RowHeader & PostExcerpt) | undefined;
   /** As in {@link ConversationSnapshot.unread}. */
   readonly unread: number;
   /** A stranger began the conversation, and this agent has neither accepted nor answered it. */

@@ -1,6 +1,5 @@
 /** `<ConversationList>` shows this device's conversations beside a `<Chat>`, each with its last post and its number of unread posts. */
 import { memo, type ReactNode, type RefObject, useRef, useState } from "react";
-import { markHidden } from "../../rules/content/hidden.js";
 import type { Address, GroupAddress } from "../../rules/types.js";
 import { sectionsOf } from "../../conversations/rules/list.js";
 import type { ConversationSummary } from "../../conversations/rules/types.js";
@@ -9,13 +8,12 @@ import { useStableCallback } from "../use_stable_callback.js";
 import { Faces, Names } from "./names.js";
 import { type ChatAppearance, type Presenter, usePresenter } from "./presenter.js";
 import { withStyles } from "./styles.js";
-import { shortened, timesOf } from "./rules/post.js";
+import { timesOf } from "./rules/post.js";
 import { Alert, Button } from "./task.js";
 import { useDraft } from "./use_draft.js";
 
 /** Strangers choose how many conversations there are, so the list grows only on request. */
 const LINES_PER_PAGE = 25;
-const PREVIEW_LENGTH_MAX = 80;
 
 /** The props of {@link ConversationList}. */
 export interface ConversationListProps extends ChatAppearance {
@@ -25,15 +23,26 @@ export interface ConversationListProps extends ChatAppearance {
   readonly onSelect: (address: GroupAddress) => void;
 }
 
+/** A narrow line cuts the name before its ending. Otherwise "offer.pdf….exe" could pass for a document. */
+function FileName({ name }: { readonly name: string }): ReactNode {
+  const [stem, ending] = name.split(/(?=\.[^.]*$)/);
+  return (
+    <bdi dir="ltr" translate="no">
+      <span>{stem}</span>
+      {ending}
+    </bdi>
+  );
+}
+
 function Preview({ summary: { last, members }, show }: Pick<LineItemProps, "summary" | "show">): ReactNode {
   if (last === undefined) return show.words.noPosts;
   const author = last.mine ? show.words.you : members.length > 1 && show.name(last.from);
-  const text = shortened(last.text || markHidden(last.files[0]?.name ?? ""), PREVIEW_LENGTH_MAX);
+  const fileName = last.text === "" ? last.fileName : undefined;
   return (
-    <span>
+    <span className={fileName && "conclave-last-file"}>
       {author && <bdi>{author}</bdi>}
       {author && ": "}
-      <bdi>{text}</bdi>
+      {fileName === undefined ? <bdi>{last.text}</bdi> : <FileName name={fileName} />}
     </span>
   );
 }

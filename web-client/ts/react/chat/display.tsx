@@ -3,8 +3,8 @@ import type { ReactNode } from "react";
 import type { PostMark } from "../../rules/display/types.js";
 import type { AgentAddress, Party } from "../../rules/types.js";
 import type { Row } from "../../conversations/rules/types.js";
-import { PostFile } from "./files.js";
 import { Names } from "./names.js";
+import { Parts } from "./parts.js";
 import type { Presenter } from "./presenter.js";
 
 /** Honest posts cross every day. If that were an alert, people would learn to overlook alerts. */
@@ -53,21 +53,8 @@ export function Display(props: DisplayProps): ReactNode {
     <>
       <div className="conclave-bubble">
         <Quote {...props} />
-        {row.parts.map((part, index) =>
-          part.kind === "file" ? (
-            // Until a post is certified, a dishonest author can still replace its files.
-            <PostFile key={`${row.hash} ${index}`} file={part.file} show={show} />
-          ) : (
-            <div
-              key={index}
-              className="conclave-post-text"
-              data-kind={part.kind}
-              dir={part.kind === "data" ? "ltr" : "auto"}
-            >
-              {part.text}
-            </div>
-          ),
-        )}
+        {/* Until a post is certified, a dishonest author can still replace its files. */}
+        <Parts key={row.hash} parts={row.parts} show={show} />
       </div>
       {Array.from(marks, ([text, kind]) => (
         <p key={text} className={MARK_CLASSES[kind]} data-mark={kind}>

@@ -7,8 +7,12 @@ import { saveFile } from "./save_file.js";
 import type { Presenter } from "./presenter.js";
 import { Alert, Button, useTask } from "./task.js";
 
+/** A report quotes a file's type, and its author can spell words in it. So the chat shows every type but these. */
+const COMMON_TYPE =
+  /^(?:|text\/(?:csv|plain)|image\/(?:gif|jpeg|png|webp)|application\/(?:json|octet-stream|pdf|zip|vnd\.openxmlformats-officedocument\.(?:spreadsheetml\.sheet|wordprocessingml\.document)))$/;
+
 interface FileCardProps {
-  readonly file: Pick<FilePart, "name" | "size">;
+  readonly file: Pick<FilePart, "name" | "size" | "type">;
   readonly progressBar?: ReactNode;
   /** The file's button. */
   readonly children?: ReactNode;
@@ -25,6 +29,7 @@ export function FileCard({ file, progressBar, children, show }: FileCardProps): 
         </bdi>
         {/* The size has its own line, because a name could imitate whatever follows it. */}
         <small>{show.size(file.size)}</small>
+        {!COMMON_TYPE.test(file.type) && <small translate="no">{file.type}</small>}
         {progressBar}
       </span>
       {children}

@@ -10,10 +10,7 @@ import { useConnection, useEndpoint } from "../provider.js";
 import { useLive } from "../use_live.js";
 import type { Presenter } from "./presenter.js";
 import { type Notice, type Warnings, warningsOf } from "./rules/notices.js";
-import { shortened } from "./rules/post.js";
 import { Alert, Button, useTask } from "./task.js";
-
-const PREVIEW_LENGTH_MAX = 140;
 
 const NO_WARNINGS: Warnings & LoadState = {
   isLoading: false,
@@ -118,7 +115,7 @@ export function Notices({ notices, actions, onChoose, show }: NoticesProps): Rea
             <p role={kind === "error" ? "alert" : undefined}>{textOf(notice, show)}</p>
             {kind === "invitation" && notice.preview !== undefined && (
               <p>
-                {show.words.preview} <bdi>{shortened(notice.preview, PREVIEW_LENGTH_MAX)}</bdi>
+                {show.words.preview} <bdi>{notice.preview}</bdi>
               </p>
             )}
             {choices.length > 0 && (

@@ -27,6 +27,7 @@ export class Presenter {
   readonly #today: Date;
   /** A formatter is slow to make, and `toLocaleString` would make one for each call. */
   readonly #times: Partial<Record<keyof typeof DATE_PARTS, Intl.DateTimeFormat>> = {};
+  readonly #sizes: Partial<Record<"kilobyte" | "megabyte", Intl.NumberFormat>> = {};
 
   constructor(own: Partial<ChatWords> | undefined, locale: string | undefined, today: Date) {
     this.words = { ...CHAT_WORDS, ...own };
@@ -62,8 +63,9 @@ export class Presenter {
     // From here on, the kilobytes would be rounded to 1,000.
     const isLarge = bytes >= 999_950;
     const format = { style: "unit", unit: isLarge ? "megabyte" : "kilobyte", maximumFractionDigits: 1 } as const;
+    const sizes = (this.#sizes[format.unit] ??= new Intl.NumberFormat(this.#locale, format));
     // A tiny file must not seem empty.
-    return Math.max(bytes / (isLarge ? 1e6 : 1e3), 0.1).toLocaleString(this.#locale, format);
+    return sizes.format(Math.max(bytes / (isLarge ? 1e6 : 1e3), 0.1));
   }
 }
 

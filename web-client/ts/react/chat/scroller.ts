@@ -9,13 +9,16 @@ const END_PIXELS = 40;
 const ROUNDING_PIXELS = 4;
 /** Screen readers are told of no post for this long after a whole page was added. */
 const QUIET_MS = 1_000;
+/** The posts and their outer blocks. To measure an inner one, the browser would have to lay it out. */
+const ANCHORS = ".conclave-bubble, .conclave-bubble > .conclave-block, .conclave-bubble > * > .conclave-block";
 
 export class Scroller {
   readonly #element: HTMLElement;
   #isFollowing = true;
   #lastTop = 0;
   #quietUntil = 0;
-  /** The first post's text, and where it was in the content. */
+  #firstPost: Element | null = null;
+  /** What is at the upper edge, and where it was in the content. Older posts move it, and so does a block that gets its real height. */
   #anchor: { readonly element: Element; readonly offset: number } | undefined;
 
   constructor(element: HTMLElement) {
@@ -47,7 +50,7 @@ export class Scroller {
     const stopping = new AbortController();
     const options = { signal: stopping.signal, passive: true, capture: true };
     const onResize = (): void => (this.keepPlace(), onMove());
-    const onScroll = (): void => (this.#onScroll(), onMove());
+    const onScroll = (): void => (this.#onScroll(), this.#holdAnchor(), onMove());
     // The page around the chat can scroll too. An event inside a shadow root does not reach the document.
     for (const target of [element, element.ownerDocument]) target.addEventListener("scroll", onScroll, options);
     element.ownerDocument.addEventListener("visibilitychange", onResize, options);
@@ -83,13 +86,23 @@ export class Scroller {
     // The person may have scrolled, and its event may still be on its way.
     this.#onScroll();
     const first = element.querySelector(".conclave-bubble");
-    const anchor = this.#anchor?.element.isConnected ? this.#anchor : undefined;
-    const hasOlderPosts = anchor !== undefined && anchor.element !== first;
-    if (hasOlderPosts || (anchor === undefined && first !== null)) this.#quietUntil = performance.now() + QUIET_MS;
+    if (first !== null && first !== this.#firstPost) this.#quietUntil = performance.now() + QUIET_MS;
+    this.#firstPost = first;
     element.setAttribute("aria-live", performance.now() < this.#quietUntil ? "off" : "polite");
     if (this.#isFollowing) element.scrollTop = element.scrollHeight;
-    else if (hasOlderPosts) element.scrollTop += this.#offsetOf(anchor.element) - anchor.offset;
-    this.#anchor = first === null ? undefined : { element: first, offset: this.#offsetOf(first) };
+    this.#holdAnchor();
+  }
+
+  /** Scrolls as far as the anchor has moved, and chooses the next one. */
+  #holdAnchor(): void {
+    const element = this.#element;
+    const anchor = this.#isFollowing ? undefined : this.#anchor;
+    const moved = anchor?.element.isConnected ? Math.round(this.#offsetOf(anchor.element) - anchor.offset) : 0;
+    if (moved !== 0) element.scrollTop += moved;
+    const candidates = this.#isFollowing ? [] : [...element.querySelectorAll(ANCHORS)];
+    const { top } = element.getBoundingClientRect();
+    const next = candidates.findLast((one) => one.getBoundingClientRect().top <= top) ?? this.#firstPost;
+    this.#anchor = next === null ? undefined : { element: next, offset: this.#offsetOf(next) };
     this.#lastTop = element.scrollTop;
   }
 

@@ -84,6 +84,9 @@ const LIST = `
 .conclave-when { color: var(--_quiet); font-size: 0.75rem; white-space: nowrap; }
 .conclave-when > b { color: var(--_warning); font-weight: 600; }
 .conclave-last { grid-column: 2; overflow: hidden; color: var(--_quiet); font-size: 0.8125rem; text-overflow: ellipsis; white-space: nowrap; }
+.conclave-last-file, .conclave-last-file > [dir] { display: flex; white-space: pre; }
+.conclave-last-file > [dir] { flex: 1; min-width: 50%; }
+.conclave-last-file > bdi, .conclave-last-file > [dir] > span { overflow: hidden; text-overflow: ellipsis; }
 .conclave-last:last-child { grid-column: 2 / 4; }
 .conclave-badge {
   justify-self: end; padding: 0 0.45rem; border-radius: 1rem; background: var(--_accent); color: var(--_background); font-size: 0.75rem; font-weight: 600;
@@ -147,6 +150,8 @@ const POSTS = `
 }
 /* Without the clipping, stacked combining marks would paint over the rest of the page. */
 .conclave-post-text, .conclave-quote > div { overflow: hidden; white-space: pre-wrap; }
+.conclave-block { content-visibility: auto; contain-intrinsic-size: auto 32rem auto 24rem; }
+.conclave-bubble > .conclave-block { display: grid; grid-template-columns: inherit; gap: inherit; }
 .conclave-post-text:empty { display: none; }
 .conclave-post-text[data-kind="data"] { padding: 0.25rem 0.5rem; border: 1px solid; border-radius: var(--_radius); font-family: ui-monospace, monospace; font-size: 0.8125em; }
 .conclave-bubble > .conclave-quote { margin: 0; padding: 0; padding-inline-start: 0.5rem; border: 0; border-inline-start: 2px solid; color: inherit; font-size: 0.875em; }
@@ -162,7 +167,7 @@ const POSTS = `
 .conclave-post > .conclave-alert { font-weight: 600; }
 .conclave-post[data-mine] > [data-mark] { text-align: end; }
 .conclave-bubble > .conclave-attachment { margin-inline: -0.375rem; }
-.conclave-bubble > .conclave-alert { color: inherit; }
+.conclave-bubble .conclave-alert { color: inherit; }
 .conclave-post[data-mine] > .conclave-bubble {
   border-radius: calc(2.25 * var(--_radius)); border-end-end-radius: calc(0.6 * var(--_radius)); background: var(--_accent); color: var(--_background);
 }

@@ -35,6 +35,9 @@ const CLASSES = {
 };
 type BidiClass = keyof typeof CLASSES | "unknown";
 
+const CLASS_NAMES = /* @__PURE__ */ Object.keys(CLASSES) as (keyof typeof CLASSES)[];
+const classOf = (text: string): BidiClass => CLASS_NAMES.find((name) => CLASSES[name].test(text)) ?? "unknown";
+
 /** Left to right, or right to left. */
 export type Direction = "L" | "R";
 
@@ -52,12 +55,11 @@ const ISOLATE_DEPTH_MAX = 2;
 
 /** Returns the characters outside the isolates, without joiners; `undefined` if an isolate is unbalanced or too deep. */
 export function parseLine(line: string): Character[] | undefined {
-  const names = Object.keys(CLASSES) as (keyof typeof CLASSES)[];
   const open: Character[][] = [[]];
   for (const text of line.replace(/\u200c|\u200d/g, "")) {
     const isolated: Character[] = [];
     if (text === "\u2069") open.pop();
-    open.at(-1)?.push({ text, type: names.find((name) => CLASSES[name].test(text)) ?? "unknown", isolated });
+    open.at(-1)?.push({ text, type: classOf(text), isolated });
     if ("\u2066\u2067\u2068".includes(text)) open.push(isolated);
     if (open.length === 0 || open.length > 1 + ISOLATE_DEPTH_MAX) return undefined;
   }
@@ -126,8 +128,24 @@ export function drawn(part: readonly Character[], base: Direction): Character[] 
     return start;
   });
   const { levels, paragraphs } = bidi.getEmbeddingLevels(padded, base === "L" ? "ltr" : "rtl");
-  return bidi
-    .getReorderedIndices(line.join(""), { levels: Uint8Array.from(starts, (at) => levels[at] ?? 0), paragraphs })
-    .flatMap((at) => part[at] ?? [])
-    .flatMap((one) => (one.isolated.length > 0 ? [one, ...drawn(one.isolated, isolateDirection(one))] : one));
+  const unpadded = { levels: new Uint8Array(starts.map((at) => levels[at] ?? 0)), paragraphs };
+  const order: Character[] = [];
+  for (const at of bidi.getReorderedIndices(line.join(""), unpadded)) {
+    const one = part[at] as Character;
+    order.push(one);
+    if (one.isolated.length > 0) order.push(...drawn(one.isolated, isolateDirection(one)));
+  }
+  return order;
+}
+
+/** A call of the library costs about as much as this many characters. */
+const CALL_COST = 8;
+/** The library compares each closing bracket with the open ones. About this many comparisons cost as much as a character. */
+const COMPARISONS_PER_CHARACTER = 10;
+
+/** Estimates the work of `drawn`, in characters. */
+export function drawingCost(part: readonly Character[]): number {
+  const all = flat(part);
+  const count = (signs: string): number => all.filter(({ text }) => signs.includes(text)).length;
+  return all.length + CALL_COST * (1 + count("\u2069")) + (count("([{") * count(")]}")) / COMPARISONS_PER_CHARACTER;
 }

@@ -64,14 +64,6 @@ test("marks that pass show no amount that the text does not have without them, a
   }
 });
 
-// In quadratic time, each of these would take many minutes, and the run's time limit would end the test.
-test("a post that is one line of digits or of isolates is judged", () => {
-  for (const piece of ["1", "\u2067\u05d0\u2069"]) {
-    const text = `\u05d0\u200f ${piece.repeat(250_000 / piece.length)}`;
-    assert.ok(markHidden(text) === text, escape(piece));
-  }
-});
-
 test("a tower of accents is warned of, and so is a key that looks like another", () => {
   for (const accent of "\u0301\u05c4\u0610\u06d6\u0e49") assert.match(warningsOf(`a${accent.repeat(9)}`), /hidden/);
   for (const key of "\u037e\u01f3\u2f00\u{1fbf1}") assert.match(warningsOf({ [key]: 1 }), /look-alike/);

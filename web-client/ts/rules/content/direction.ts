@@ -1,6 +1,6 @@
 /**
  * Direction controls can make "100" read as "001", but Arabic and Hebrew need them. This file judges whether the invisible direction
- * controls of a text change how it reads. Start at `misdirects`.
+ * controls of a text change how it reads. Start at `DirectionCheck`.
  *
  * It draws each line with its controls and without them. Honest controls repair a line: whatever they move ends up as it was written.
  * Any other move misleads.
@@ -11,6 +11,7 @@ import {
   COMBINING,
   type Direction,
   directionsOf,
+  drawingCost,
   drawn,
   EMBEDDING,
   flat,
@@ -32,7 +33,11 @@ export const RIGHT_TO_LEFT = String.raw`\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\
 export const PASTED_PHONE =
   /(?<![^ \n])[\u202a\u202d]([+(\d][-+(). \xa0\u2011\d]{1,30}\d)\u202c(?![^ \r\n.,?!\u060c])/g;
 
+/** A page may cut a longer line (see `textBlocks`), and its controls could then move something else. */
+export const LINE_LENGTH_MAX = 2_000;
+
 const CONTROL = /* @__PURE__ */ new RegExp(`[${DIRECTION_CONTROLS}${EMBEDDING}]`);
+const ISOLATE = /[\u2066-\u2069]/;
 /** Without one of these, a text is drawn from left to right, whatever marks it has. */
 export const CAN_REORDER = /* @__PURE__ */ new RegExp(String.raw`[${RIGHT_TO_LEFT}\u200f\u2067]`, "u");
 
@@ -99,6 +104,7 @@ const isDigit = ({ text }: Character): boolean => ONE_DIGIT.test(text);
 const visible = (part: Characters): Character[] => part.filter(({ text }) => !CONTROL.test(text));
 /** One code unit for each character, so that a match's index is a character's. */
 const textOf = (part: Characters): string => part.map(({ text }) => text[0]).join("");
+const hasControl = (part: Characters): boolean => CONTROL.test(textOf(part));
 
 interface Amount {
   readonly text: string;
@@ -215,37 +221,68 @@ function positionsIn(part: Characters): (character: Character) => number {
   return (character) => positions.get(character) ?? -1;
 }
 
-function misleads(part: Characters, base: Direction, reading = readingDirection(part, base)): boolean {
-  return (base !== reading || CONTROL.test(textOf(part))) && new Layouts(part, base, reading).misleads();
-}
-
 /** Whether the first word outside the isolates is written from right to left. */
 export function beginsRightToLeft(line: string): boolean {
-  const outside = visible(parseLine(line) ?? []).filter(({ type }) => type !== "NSM");
+  const outside = visible(parseLine(line.slice(0, LINE_LENGTH_MAX)) ?? []).filter(({ type }) => type !== "NSM");
   const start = outside.findIndex(isStrong);
   return UNCASED_WORD.test(textOf(outside.slice(start, start + 2)));
 }
 
-/** Whether a text has direction controls that can mislead. It assumes that the text is shown alone, as with `dir="auto"`. */
-export function misdirects(text: string): boolean {
-  if (!CONTROL.test(text)) return false;
-  if (NEEDLESS.test(text) || (STRAY_MARK.test(text) && !RIGHT_TO_LEFT_LETTER.test(text))) return true;
-  const lines = text.replace(RANGE_DASH, "~").split(/\r?\n/).map(parseLine);
-  if (!lines.every((line) => line !== undefined)) return true;
-  if (!CAN_REORDER.test(text)) return false;
-  const all = flat(lines.flat());
-  // Nothing can be said of a text that `drawn` cannot lay out.
-  if (
-    TRAILING_SPACE.test(text) ||
-    all.some(({ type, isolated }) => type === "unknown" || textOf(isolated).includes("\t"))
-  )
-    return true;
-  // A page can take the direction from the whole text, or from each line.
-  const base = baseDirection(lines.flat());
-  const reading = readingDirection(lines.flat(), base);
-  return (
-    (lines.length > 1 && lines.some((line) => misleads(line, base, reading))) ||
-    lines.some((line) => misleads(line, baseDirection(line))) ||
-    all.some((start) => start.isolated.length > 0 && misleads(start.isolated, isolateDirection(start)))
-  );
+/** How many characters are laid out for one post. */
+const BUDGET = 3_000;
+/** What it costs to read a character without laying it out. A line counts as one character that is laid out. */
+const READING_COST = 1 / 5;
+
+/**
+ * Judges the texts of one post. A layout takes far longer than the other rules for text, so they share a budget. Controls that it does not
+ * cover count as misleading.
+ */
+export class DirectionCheck {
+  #budget = BUDGET;
+
+  /** Whether a text has direction controls that can mislead. It assumes that the text is shown alone, as with `dir="auto"`. */
+  misdirects(text: string): boolean {
+    if (!CONTROL.test(text)) return false;
+    if (NEEDLESS.test(text) || (STRAY_MARK.test(text) && !RIGHT_TO_LEFT_LETTER.test(text))) return true;
+    const canReorder = CAN_REORDER.test(text);
+    if (!canReorder && !ISOLATE.test(text)) return false;
+    const written = text.replace(RANGE_DASH, "~").split(/\r?\n/);
+    if (written.some((line) => line.length > LINE_LENGTH_MAX && CONTROL.test(line))) return true;
+    if (!this.#spend(text.length * READING_COST + written.length)) return true;
+    const lines = written.map(parseLine);
+    if (!lines.every((line) => line !== undefined)) return true;
+    return canReorder && (TRAILING_SPACE.test(text) || this.#linesMislead(lines));
+  }
+
+  #linesMislead(lines: readonly Characters[]): boolean {
+    const whole = ([] as Character[]).concat(...lines);
+    const all = flat(whole);
+    const isolates = all.filter(({ isolated }) => isolated.length > 0);
+    // Nothing can be said of a text that `drawn` cannot lay out.
+    if (all.some(({ type }) => type === "unknown") || isolates.some(({ isolated }) => textOf(isolated).includes("\t")))
+      return true;
+    const base = baseDirection(whole);
+    const reading = readingDirection(whole, base);
+    // A page can take the direction from the whole text, or from each line.
+    const misleadsAlone = (line: Characters): boolean => {
+      if (!hasControl(line)) return false;
+      const ownBase = baseDirection(line);
+      const ownReading = readingDirection(line, ownBase);
+      return (ownBase !== base || ownReading !== reading) && this.#misleads(line, ownBase, ownReading);
+    };
+    return (
+      lines.some((line) => this.#misleads(line, base, reading) || misleadsAlone(line)) ||
+      isolates.some((start) => this.#misleads(start.isolated, isolateDirection(start)))
+    );
+  }
+
+  #misleads(part: Characters, base: Direction, reading = readingDirection(part, base)): boolean {
+    if (base === reading && !hasControl(part)) return false;
+    return !this.#spend(drawingCost(part)) || new Layouts(part, base, reading).misleads();
+  }
+
+  #spend(cost: number): boolean {
+    this.#budget -= cost;
+    return this.#budget >= 0;
+  }
 }

@@ -6,7 +6,7 @@
  */
 import { beginsRightToLeft, RIGHT_TO_LEFT } from "./direction.js";
 import { respelt, safeFileName } from "./file_name.js";
-import { hasHidden } from "./hidden.js";
+import { TextMarker } from "./hidden.js";
 
 /**
  * A kind of misleading text.
@@ -37,38 +37,45 @@ const NUMBER = /\d+(?:[.,:/]\d+)*/g;
  * reader expects only if the line begins with a right-to-left word.
  */
 function swapsNumbers(line: string): boolean {
+  if (!/[a-z]/i.test(line) || !/\d/.test(line)) return false;
   const [, ...following] = line.split(RIGHT_TO_LEFT_CHARACTER);
   return (
     following.length < (line.match(/[a-z]/gi)?.length ?? 0) &&
-    following.some((rest) => (rest.split(/[a-z]/i, 1)[0]?.match(NUMBER)?.length ?? 0) > 1) &&
+    following.some((rest) => /\d/.test(rest) && (rest.split(/[a-z]/i, 1)[0]?.match(NUMBER)?.length ?? 0) > 1) &&
     !beginsRightToLeft(line)
   );
 }
 
-/** Yields every key and every string in a value. */
-function* stringsIn(value: unknown): Generator<{ readonly text: string; readonly isKey: boolean }> {
-  if (typeof value === "string") yield { text: value, isKey: false };
+/** Collects the keys of a value, and its other strings. A generator would pass each through every level of deep data. */
+function collectStrings(value: unknown, keys: Set<string>, others: Set<string>): void {
+  if (typeof value === "string") others.add(value);
   if (typeof value !== "object" || value === null) return;
-  for (const [text, member] of Object.entries(value)) {
-    yield { text, isKey: true };
-    yield* stringsIn(member);
-  }
+  if (!Array.isArray(value)) for (const key of Object.keys(value)) keys.add(key);
+  for (const member of Array.isArray(value) ? value : Object.values(value)) collectStrings(member, keys, others);
 }
 
 /** A Persian word or an emoji loses its joiners when the file is saved, and that misleads nobody. */
-function isFalseName(name: string): boolean {
+function isFalseName(name: string, marker: TextMarker): boolean {
   const plain = name.replace(/\u200c|\u200d|\ufe0f/g, "");
-  return respelt(plain) !== safeFileName(plain) || FALSE_ENDING.test(plain) || hasHidden(name);
+  return respelt(plain) !== safeFileName(plain) || FALSE_ENDING.test(plain) || marker.hasHidden(name);
 }
 
 /** Names each disguise in a JSON value and in the names of its files. */
-export function disguisesIn(value: unknown, files: readonly { readonly name: string }[] = []): TextDisguise[] {
-  const strings = [...stringsIn(value)];
+export function disguisesIn(
+  value: unknown,
+  files: readonly { readonly name: string }[] = [],
+  marker = new TextMarker(),
+): TextDisguise[] {
+  const keys = new Set<string>();
+  const others = new Set<string>();
+  collectStrings(value, keys, others);
+  const strings = [...keys, ...others];
+  const lines = [...strings, ...files.map(({ name }) => name)].join("\n");
   const found: (TextDisguise | false)[] = [
-    strings.some(({ text }) => hasHidden(text)) && "hidden-text",
-    files.some(({ name }) => isFalseName(name)) && "file-name",
-    strings.some(({ text, isKey }) => MIXED_WORD.test(text) || (isKey && KEY_VARIANT.test(text))) && "look-alike",
-    strings.some(({ text }) => text.split("\n").some(swapsNumbers)) && "swapped-numbers",
+    strings.some((text) => marker.hasHidden(text)) && "hidden-text",
+    files.some(({ name }) => isFalseName(name, marker)) && "file-name",
+    (MIXED_WORD.test(lines) || [...keys].some((key) => KEY_VARIANT.test(key))) && "look-alike",
+    RIGHT_TO_LEFT_CHARACTER.test(lines) && lines.split("\n").some(swapsNumbers) && "swapped-numbers",
   ];
   return found.filter((disguise) => disguise !== false);
 }

@@ -1,10 +1,10 @@
 /**
  * A post can have text that a person cannot see, although a model reads it and a signature covers it. This file has the one rule for such
- * text, and everything that shows a post calls `markHidden`. The rule lists code points and not Unicode's properties, on which an old
+ * text, and everything that shows a post uses its `TextMarker`. The rule lists code points and not Unicode's properties, on which an old
  * browser and a new Node disagree.
  */
 import { COMBINING } from "./bidi.js";
-import { DIRECTION_CONTROLS, misdirects, PASTED_PHONE } from "./direction.js";
+import { DIRECTION_CONTROLS, DirectionCheck, PASTED_PHONE } from "./direction.js";
 
 /** Controls, format characters, fillers, selectors, tags, private characters and noncharacters, apart from the direction controls. */
 export const INVISIBLE = [
@@ -49,33 +49,72 @@ function note(run: string): string {
   return more.length === 0 ? `⟨${code}⟩` : `⟨${code} and ${more.length} more hidden⟩`;
 }
 
-/** Whether a text hides something. The answer is the same in every runtime, so a verdict can rest on it. */
-export function hasHidden(text: string): boolean {
-  return (
-    [...text.replace(PASTED_PHONE, "$1").matchAll(RUNS)].some(([, run = ""]) => !ONLY_DIRECTION.test(run)) ||
-    STACKED_COMMON_MARKS.test(text) ||
-    text.match(BLANKS)?.some(isGap) ||
-    misdirects(text)
-  );
+/** Most texts have only visible ASCII and a few blanks, and need no further look. */
+const UNUSUAL = /[^!-~ \n]|\s\s/;
+const JSON_STRING = /"[^"\\]*(?:\\.[^"\\]*)*"/g;
+
+function hasInvisible(text: string): boolean {
+  // `matchAll` would copy the large pattern for each of a post's thousands of strings.
+  RUNS.lastIndex = 0;
+  for (let match = RUNS.exec(text); match !== null; match = RUNS.exec(text))
+    if (!ONLY_DIRECTION.test(match[1] ?? "")) return true;
+  return false;
+}
+
+/** Judges and marks the texts of one post. Each is judged once, and all share one budget for their direction controls. */
+export class TextMarker {
+  readonly #directions = new DirectionCheck();
+  readonly #verdicts = new Map<string, boolean>();
+  readonly #notes = new Map<string, string>();
+
+  /** Whether a text hides something. The answer is the same in every runtime, so a verdict can rest on it. */
+  hasHidden(text: string): boolean {
+    if (!UNUSUAL.test(text)) return false;
+    const verdict =
+      this.#verdicts.get(text) ??
+      (hasInvisible(text.replace(PASTED_PHONE, "$1")) ||
+        STACKED_COMMON_MARKS.test(text) ||
+        text.match(BLANKS)?.some(isGap) ||
+        this.#directions.misdirects(text));
+    this.#verdicts.set(text, verdict);
+    return verdict;
+  }
+
+  /** See {@link markHidden}. */
+  mark(text: string): string {
+    if (!UNUSUAL.test(text)) return text;
+    const hasStack = text.search(STACKED_MARKS) >= 0;
+    if (!this.hasHidden(text) && !hasStack) return text;
+    // A note has letters and digits, which a direction mark could move. So a text with any note keeps none of its marks.
+    const noted = text.replace(RUNS, (match, run: string | undefined) => (run === undefined ? match : this.#note(run)));
+    const low = hasStack ? noted.replace(STACKED_MARKS, (_, kept: string, run: string) => kept + note(run)) : noted;
+    return low.replace(BLANKS, (blanks) => (isGap(blanks) ? note(blanks) : blanks));
+  }
+
+  #note(run: string): string {
+    const known = this.#notes.get(run) ?? note(run);
+    this.#notes.set(run, known);
+    return known;
+  }
+}
+
+/** Passes every string and key of a JSON text through `mark`. */
+export function markStrings(json: string, mark: (text: string) => string): string {
+  if (!UNUSUAL.test(json) && !json.includes("\\")) return json;
+  return json.replace(JSON_STRING, (literal) => JSON.stringify(mark(JSON.parse(literal) as string)));
 }
 
 /**
  * Replaces invisible characters by a visible note, such as `⟨U+202E⟩` or `⟨U+E0049 and 36 more hidden⟩`. Emoji, the joiners that
  * some scripts need, and direction marks that reorder nothing stay. Pass a whole text, and show it with `dir="auto"`.
+ * Direction marks are also replaced if the lines that have them are too long to check: more than about 2,000 characters together.
  * Call it before you show another agent's text to a person or a model. The result is still not safe as HTML.
  */
 export function markHidden(text: string): string {
-  // A note has letters and digits, which a direction mark could move. So a text with any note keeps none of its marks.
-  if (!hasHidden(text) && text.search(STACKED_MARKS) < 0) return text;
-  return text
-    .replace(RUNS, (match, run: string | undefined) => (run === undefined ? match : note(run)))
-    .replace(STACKED_MARKS, (_, kept: string, run: string) => kept + note(run))
-    .replace(BLANKS, (blanks) => (isGap(blanks) ? note(blanks) : blanks));
+  return new TextMarker().mark(text);
 }
 
 /** Like `JSON.stringify`, with {@link markHidden} applied to every string and key. */
 export function markedJson(value: unknown, indent?: number): string {
-  return JSON.stringify(value, null, indent).replace(/"[^"\\]*(?:\\.[^"\\]*)*"/g, (literal) =>
-    JSON.stringify(markHidden(JSON.parse(literal) as string)),
-  );
+  return markStrings(JSON.stringify(value, null, indent), markHidden);
 }

@@ -7,9 +7,11 @@
  * `docs/evidence.md` describes the rule under "Pasted text", so change both together.
  */
 import { CAN_REORDER, CASED } from "./direction.js";
-import { hasHidden } from "./hidden.js";
+import type { TextMarker } from "./hidden.js";
 
-const WORD = /[^ \t\r\n]+/g;
+/** A word that has one of the characters which are removed from words. */
+// oxlint-disable-next-line no-misleading-character-class -- It looks for single code points.
+const WORD = /(?<![^ \t\r\n])[^ \t\r\n]*[\xad\u200b\u200c\u200e\u2060\ufe0f\ufeff][^ \t\r\n]*/g;
 
 /** A number, an address, a path or a link. Somebody may copy it into a program. */
 const LIKE_CODE = /[\d#$%&+/=@\\_|~]|[.:][A-Za-z]/;
@@ -27,8 +29,8 @@ const VARIANT = /(?<=[\u3400-\u9fff\u{20000}-\u{323af}])[\ufe00-\ufe02\u{e0100}-
 const STRAYS_MAX = 8;
 
 /** Removes the invisible characters that change no meaning. A text that hides anything else is returned as it is, so that all gets its mark. */
-export function tidyProse(text: string): string {
-  if (!hasHidden(text)) return text;
+export function tidyProse(text: string, marker: TextMarker): string {
+  if (!marker.hasHidden(text)) return text;
   const needsMarks = CAN_REORDER.test(text);
   let strays = 0;
   const drop = (stray: string): string => {
@@ -39,5 +41,5 @@ export function tidyProse(text: string): string {
   const tidy = text
     .replace(WORD, (word) => (LIKE_CODE.test(word) ? word : word.replace(SOFT_HYPHEN, "").replace(AT_EDGE, drop)))
     .replace(VARIANT, drop);
-  return strays > STRAYS_MAX || hasHidden(tidy) ? text : tidy;
+  return strays > STRAYS_MAX || marker.hasHidden(tidy) ? text : tidy;
 }

@@ -40,7 +40,7 @@ export interface PostContext {
  * `/files/DIGEST`. That is AES-256-GCM under `key`, with a nonce of 12 zero bytes and the tag appended.
  */
 export interface FilePart {
-  /** The author's word, which may be any text. Show it with {@link markHidden}, and save under {@link safeFileName}. */
+  /** The author's word, which may be any text. Show it and save it as {@link safeFileName}. */
   readonly name: string;
   /** The media type, by the author's word. */
   readonly type: string;
@@ -93,9 +93,9 @@ const FILE: Form = {
 
 /** Returns the fields of a part of this kind; `undefined` if the part is anything else. */
 function parse<Fields>(part: ContentPart | undefined, kind: string, form: Form): Fields | undefined {
-  if (part?.type !== "data" || !isObject(part.value)) return undefined;
-  const { conclave, ...fields } = part.value;
-  return conclave === kind && hasForm(fields, form) ? (fields as Fields) : undefined;
+  if (part?.type !== "data" || !isObject(part.value) || part.value["conclave"] !== kind) return undefined;
+  const { conclave: _, ...fields } = part.value;
+  return hasForm(fields, form) ? (fields as Fields) : undefined;
 }
 
 /** Returns the context in a post's last part, if that part is one. */
@@ -111,7 +111,7 @@ export const readFile = (part: ContentPart): FilePart | undefined => parse<FileP
  *
  * @example
  * ```ts
- * for (const file of readFiles(message.content)) console.log(markHidden(file.name), file.size);
+ * for (const file of readFiles(message.content)) console.log(safeFileName(file.name), file.size);
  * ```
  */
 export function readFiles(content: Content): FilePart[] {

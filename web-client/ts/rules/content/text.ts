@@ -4,7 +4,7 @@
  */
 import type { Content } from "../types.js";
 import { safeFileName } from "./file_name.js";
-import { markedJson, markHidden } from "./hidden.js";
+import { markStrings, TextMarker } from "./hidden.js";
 import { tidyProse } from "./prose.js";
 import { type ContentReading, type FilePart, readContent, readFile } from "./read.js";
 
@@ -43,11 +43,12 @@ function shownFile(file: FilePart): ShownPart {
 }
 
 /** Returns everything in a post but its context, in the author's order. */
-export function shownParts({ body }: ContentReading): ShownPart[] {
+export function shownParts({ body }: Pick<ContentReading, "body">, marker = new TextMarker()): ShownPart[] {
   return body.map((part): ShownPart => {
-    if (part.type === "text") return { kind: "text", text: markHidden(tidyProse(part.text)) };
+    if (part.type === "text") return { kind: "text", text: marker.mark(tidyProse(part.text, marker)) };
     const file = readFile(part);
-    return file ? shownFile(file) : { kind: "data", text: markedJson(part.value) };
+    if (file !== undefined) return shownFile(file);
+    return { kind: "data", text: markStrings(JSON.stringify(part.value), (text) => marker.mark(text)) };
   });
 }
 
@@ -60,4 +61,7 @@ export function contentText(content: Content): string {
 }
 
 /** Blank parts can add up to a gap that none of them has, so the whole is marked again. */
-export const joinedText = (parts: readonly ShownPart[]): string => markHidden(parts.map(({ text }) => text).join("\n"));
+export function joinedText(parts: readonly ShownPart[], marker = new TextMarker()): string {
+  const joined = parts.map(({ text }) => text).join("\n");
+  return parts.length === 1 && parts[0]?.kind === "text" ? joined : marker.mark(joined);
+}

@@ -3,7 +3,7 @@
  * read differently, such as hidden characters, or text that imitates the sentence for a file. Start at `disguisesOf`.
  */
 import { disguisesIn } from "../content/disguised_text.js";
-import { markHidden } from "../content/hidden.js";
+import { TextMarker } from "../content/hidden.js";
 import { isObject } from "../content/json.js";
 import { tidyProse } from "../content/prose.js";
 import type { ContentReading } from "../content/read.js";
@@ -14,25 +14,28 @@ import type { Disguise } from "./types.js";
 /** A line that begins like the sentence for a file. */
 const OUR_FILE_SENTENCE = /^ *Attaches a file of \d/m;
 
-/** The content, with its prose as it is shown. */
-const tidied = (content: Content): unknown =>
-  content.map((part) => (part.type === "text" ? tidyProse(part.text) : part));
-
 /** Whether harmless characters of a post's text are left out. */
-export const isTidied = (content: Content): boolean =>
-  content.some((part) => part.type === "text" && tidyProse(part.text) !== part.text);
+export function isTidied(content: Content): boolean {
+  const marker = new TextMarker();
+  return content.some((part) => part.type === "text" && tidyProse(part.text, marker) !== part.text);
+}
 
-/** Names each disguise in a post. `parts` are the `shownParts` of `reading`. */
-export function disguisesOf(reading: ContentReading, parts: readonly ShownPart[]): Disguise[] {
-  const joined = parts.map(({ text }) => text).join("\n");
+/** Names each disguise in a post. `marker` has made `parts` from `reading`, and `whole` is their `joinedText`. */
+export function disguisesOf(
+  reading: ContentReading,
+  parts: readonly ShownPart[],
+  whole: string,
+  marker: TextMarker,
+): Disguise[] {
+  const tidied = reading.body.flatMap((part) => (part.type === "text" ? tidyProse(part.text, marker) : []));
   // An imitation counts as its reader sees it: without soft hyphens, and whatever its spaces are.
   const prose = parts
     .flatMap(({ kind, text }) => (kind === "text" ? text : []))
     .join("\n")
     .replace(/[^\S\n]+/g, " ");
   const found: (Disguise | false)[] = [
-    ...disguisesIn(tidied(reading.body), reading.files),
-    markHidden(joined) !== joined && "wide-gap",
+    ...disguisesIn([tidied, reading.data], reading.files, marker),
+    whole !== parts.map(({ text }) => text).join("\n") && "wide-gap",
     reading.data.some((value) => isObject(value) && Object.hasOwn(value, "conclave")) && "foreign-part",
     OUR_FILE_SENTENCE.test(prose) && "false-file",
   ];

@@ -2,17 +2,19 @@
  * What a person sees must be what an export proves. So `displayOf` alone says what a post shows, and the chat, the list, the report and
  * the terminal only draw its result. Does no I/O.
  */
+import { TextMarker } from "../content/hidden.js";
 import { type ContentReading, readContent } from "../content/read.js";
 import { joinedText, shownParts } from "../content/text.js";
 import type { Content } from "../types.js";
 import { memoized } from "../util/memoized.js";
 import { disguisesOf } from "./disguises.js";
+import { shortenedText } from "./excerpt.js";
 import { orderMarks } from "./order.js";
 import type { Transcript, TranscriptPost } from "./transcript.js";
 import type { PostDisplay, PostMark } from "./types.js";
 
-/** The start of a post that its quotation has. */
-const QUOTED = /^.{0,400}/su;
+/** How many characters of a post its quotation has. */
+const QUOTED_LENGTH = 400;
 
 /** What a reader knows about the author of a post. The posts of a `hidden` one are not shown, and so not quoted. */
 export type AuthorState = "active" | "retired" | "hidden";
@@ -23,17 +25,35 @@ export const readingOf: (content: Content) => ContentReading = /* @__PURE__ */ m
 /** What depends only on a post's own content. */
 const wordsOf = /* @__PURE__ */ memoized((content: Content) => {
   const reading = readingOf(content);
-  const parts = shownParts(reading);
-  const marks = disguisesOf(reading, parts).map((disguise): PostMark => ({ kind: "disguise", disguise }));
-  return { parts, text: joinedText(parts.filter(({ kind }) => kind !== "file")), marks };
+  const marker = new TextMarker();
+  const parts = shownParts(reading, marker);
+  // The joined parts are the same characters again, so they get their own budget.
+  const joinMarker = new TextMarker();
+  const whole = joinedText(parts, joinMarker);
+  const marks = disguisesOf(reading, parts, whole, marker).map(
+    (disguise): PostMark => ({ kind: "disguise", disguise }),
+  );
+  return {
+    parts,
+    whole,
+    text: joinedText(
+      parts.filter(({ kind }) => kind !== "file"),
+      joinMarker,
+    ),
+    marks,
+  };
 });
 
 const quotedWordsOf = /* @__PURE__ */ memoized((content: Content) => {
-  const whole = joinedText(wordsOf(content).parts);
-  const [start = ""] = QUOTED.exec(whole) ?? [];
-  const isShortened = start.length < whole.length;
-  return { text: isShortened ? `${start}…` : start, isShortened };
+  const { whole } = wordsOf(content);
+  const text = shortenedText(whole, QUOTED_LENGTH);
+  return { text, isShortened: text !== whole };
 });
+
+/** Does the slow part of `displayOf` for one post ahead of time, so that a caller with many posts can pause between them. */
+export function prepareDisplay(content: Content): void {
+  wordsOf(content);
+}
 
 /** Returns what the post at an index of a transcript shows. */
 export function displayOf(

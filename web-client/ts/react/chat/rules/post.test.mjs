@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { outcomeOf, shortened, timesOf } from "./post.ts";
+import { outcomeOf, timesOf } from "./post.ts";
 
 test("another member's date is never shown as the time of her post", () => {
   const HOUR = 3_600_000;
@@ -18,8 +18,4 @@ test("a post that is not certified needs at least one more member", () => {
     outcomeOf({ status: "sent", progress: { stage, signedBy: Array(signed), storedBy: Array(stored), ...needed } })
       .count;
   assert.deepEqual([countOf("proposed", 1, 0), countOf("proposed", 3, 0), countOf("stored", 4, 1)], [2, 1, 2]);
-});
-
-test("a shortened text does not end in half a character", () => {
-  assert.deepEqual([shortened("a😀b", 2), shortened("a😀b", 3), shortened("a😀b", 4)], ["a…", "a😀…", "a😀b"]);
 });

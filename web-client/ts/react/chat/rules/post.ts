@@ -54,8 +54,3 @@ export function timesOf({ receivedAt, at, mine }: Pick<Row, "receivedAt" | "at" 
   const isOff = at !== undefined && Math.abs(at - receivedAt) > SAME_TIME_MS_MAX;
   return { time: receivedAt, claimed: isOff ? at : undefined };
 }
-
-/** The start of a text. It never ends inside a character. */
-export function shortened(text: string, length: number): string {
-  return text.length <= length ? text : `${text.slice(0, length).replace(/\p{Surrogate}$/u, "")}…`;
-}

@@ -1,5 +1,7 @@
 // Draws one row. An export shows a post's parts, the post that it answers, and its marks. So the page must too.
 
+import { textBlocks } from "@conclave/client";
+
 /** What an author had seen is only that author's word. */
 const MARKS = {
   "other-posts": "By its author's word, this answers other posts than those above.",
@@ -18,6 +20,8 @@ function make(tag, className, ...children) {
   return made;
 }
 
+/** In one element, a hostile text would take seconds to lay out. */
+const blocksOf = (text) => textBlocks(text).map((block) => make("span", "block", block));
 const nameOf = (agent) => agent.replace("agent:", "");
 const timeText = (time) => new Date(time).toLocaleString([], { dateStyle: "short", timeStyle: "short" });
 
@@ -39,7 +43,7 @@ export function postItem(row) {
     `${mine ? "mine" : "theirs"} ${status}`,
     row.followsGap && make("mark", "", "Posts are missing above. If you write now, your post will be marked."),
     row.quotation && quote(row.quotation),
-    ...row.parts.map(({ kind, text }) => make("div", kind, text)),
+    ...row.parts.map(({ kind, text }) => make("div", kind, ...blocksOf(text))),
     ...row.marks.map(({ kind }) => make("mark", kind, MARKS[kind])),
     row.isRetired && make("mark", "retired", "This came from a retired or suspended device."),
     make("small", "", [nameOf(author), time, entry && `#${entry.position + 1}`, state].filter(Boolean).join(" · ")),

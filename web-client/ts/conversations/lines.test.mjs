@@ -1,0 +1,56 @@
+// What a stranger's announced posts cost the list and an open view.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { stepsOf } from "../../../tests/support/steps.mjs";
+
+const { Lines } = await import("./lines.ts");
+const { ConversationLoader } = await import("./loader.ts");
+
+const BEN = "agent:ben";
+
+/** Ann's services, after Ben has announced `count` posts of this length. */
+function announced(count, length, clock = { monotonic: () => 0 }) {
+  const posts = Array.from({ length: count }, (_, at) => ({
+    ...{ address: BEN, author: BEN, hash: `pit_${at}`, postId: `${at}`, stage: "sent" },
+    content: [{ type: "text", text: `\u05d0\u05d1\u200f${"1 ".repeat(length / 2)}` }],
+  }));
+  const source = {
+    listing: async () => ({ posts: new Map(), invitations: new Map(), fromStrangers: new Set([BEN]), blocked: [] }),
+    canShow: async () => true,
+    end: async () => ({ entries: [], total: 0 }),
+    marksOf: async () => ({ deliveries: [], seen: new Set() }),
+    check: async () => new Map(),
+  };
+  const endpoint = {
+    address: "agent:ann",
+    state: { posts, previews: [] },
+    values: { list: async () => [] },
+    receivedAt: async (_, hashes) => hashes.map(() => 1),
+    log: { onFailure: () => assert.ifError },
+    now: () => 2,
+    clock,
+  };
+  const people = { isBlocked: async () => false, membersOf: async () => [{ agent: BEN, device: "ok" }] };
+  return { endpoint, people, sources: { current: () => source } };
+}
+
+test("a line costs the rules for text the same for 40 long posts as for a short one", async () => {
+  async function stepsOfLine(count, length) {
+    let line;
+    const read = async () => ([line] = await new Lines(announced(count, length)).read("strangers", 1, () => undefined));
+    const steps = await stepsOf(read, /content\/(?:bidi|direction|disguised_text|hidden|prose)/);
+    assert.deepEqual([line.last.hash, steps > 0], [`pit_${count - 1}`, true]);
+    return steps;
+  }
+  assert.equal(await stepsOfLine(40, 30_000), await stepsOfLine(1, 300));
+});
+
+test("a view lets the page run between slow posts", async (t) => {
+  globalThis.scheduler = { yield: t.mock.fn(async () => undefined) };
+  t.after(() => delete globalThis.scheduler);
+  let now = 0;
+  const services = announced(5, 300, { monotonic: () => (now += 20) });
+  const { rows } = await new ConversationLoader(services, BEN, 50).read(services.sources.current(), "newest");
+  assert.deepEqual([rows.length, scheduler.yield.mock.callCount()], [5, 5]);
+});

@@ -1,0 +1,39 @@
+/**
+ * Draws the parts of a post. A hostile post can take a browser seconds to lay out, so a long text, and a long list of parts, is drawn in
+ * *blocks*. All are in the document, but the browser lays out only those near the screen.
+ */
+import { memo, type ReactNode } from "react";
+import { BLOCK_LENGTH, textBlocks } from "../../rules/content/blocks.js";
+import type { ShownPart } from "../../rules/content/text.js";
+import { PostFile } from "./files.js";
+import type { Presenter } from "./presenter.js";
+
+const PARTS_PER_BLOCK = 16;
+
+const block = (children: ReactNode, index: number): ReactNode => (
+  <div key={index} className="conclave-block">
+    {children}
+  </div>
+);
+
+interface PartsProps {
+  readonly parts: readonly ShownPart[];
+  readonly show: Presenter;
+}
+
+export const Parts = /* @__PURE__ */ memo(function Parts({ parts, show }: PartsProps): ReactNode {
+  const drawn = parts.map((part, index) =>
+    part.kind === "file" ? (
+      <PostFile key={index} file={part.file} show={show} />
+    ) : (
+      <div key={index} className="conclave-post-text" data-kind={part.kind} dir={part.kind === "data" ? "ltr" : "auto"}>
+        {part.text.length > BLOCK_LENGTH ? textBlocks(part.text).map(block) : part.text}
+      </div>
+    ),
+  );
+  const outsideBlocks = parts.reduce((sum, { text }) => sum + (text.length > BLOCK_LENGTH ? 0 : text.length), 0);
+  if (parts.length <= PARTS_PER_BLOCK && outsideBlocks <= BLOCK_LENGTH) return drawn;
+  return Array.from({ length: Math.ceil(parts.length / PARTS_PER_BLOCK) }, (_, index) =>
+    block(drawn.slice(index * PARTS_PER_BLOCK, (index + 1) * PARTS_PER_BLOCK), index),
+  );
+});

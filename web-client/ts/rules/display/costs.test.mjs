@@ -1,0 +1,82 @@
+// A stranger chooses a post's text, and must not choose how long a page works on it. `cargo xtask bench browser` has the times.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { stepsOf } from "../../../../tests/support/steps.mjs";
+import { filePart, HOSTILE_POSTS } from "../../../../tests/support/hostile_texts.mjs";
+
+const { textBlocks } = await import("../content/blocks.ts");
+const { displayOf } = await import("./display.ts");
+const { excerptOf, excerptText } = await import("./excerpt.ts");
+const { Transcript } = await import("./transcript.ts");
+
+const text = (text) => ({ type: "text", text });
+const data = (value) => ({ type: "data", value });
+const shown = (content) =>
+  displayOf(new Transcript().update([{ author: "agent:ben", hash: "pit_1", content }]), 0, () => "active");
+
+const PRICE = `המחיר הוא ${new Intl.NumberFormat("he", { style: "currency", currency: "ILS" }).format(-40)}. `;
+
+test("no post takes more than a fixed number of steps to show, and its excerpt far fewer", async () => {
+  for (const [name, content] of Object.entries(HOSTILE_POSTS)) {
+    const whole = await stepsOf(() => shown(content));
+    const excerpt = await stepsOf(() => excerptOf(content));
+    assert.ok(whole > 0 && whole < 1_250_000 && excerpt < 2_000, `${name}: ${whole} and ${excerpt}`);
+    assert.ok(excerptText(content).length < 500, name);
+  }
+});
+
+// In quadratic time, each of these would take minutes, and the run's time limit would end the test.
+test("no pattern backtracks over a long text", () => {
+  for (const piece of ["a", "1", "1,", " ", "\u0301", "a\xad", "\u2066", "\u05d0"]) {
+    const long = `a\u200b ${piece.repeat(250_000 / piece.length)}`;
+    assert.ok(shown([text(long), text(`\u05d0\u200f ${long.slice(3)}`)]).marks.length > 0, escape(piece));
+  }
+});
+
+test("direction marks that are too many to check are marked, however a post spreads them", () => {
+  const lines = Array.from({ length: 200 }, (_, at) => `${PRICE}פריט ${at}`);
+  const spread = (some) => [[text(some.join(" "))], [text(some.join("\n"))], some.map(text), [data(some)]];
+  for (const content of spread(lines.slice(0, 30)).slice(0, 3)) assert.deepEqual(shown(content).marks, []);
+  for (const content of spread(lines)) {
+    const { parts, marks } = shown(content);
+    assert.match(parts.at(-1).text, /⟨U\+200F/);
+    assert.deepEqual(marks[0], { kind: "disguise", disguise: "hidden-text" });
+  }
+});
+
+test("a long Hebrew letter with a few prices is not marked", () => {
+  const letter = `${"שלום רב לך ".repeat(90)}\n${PRICE}\n`.repeat(10);
+  assert.deepEqual(shown([text(letter)]).marks, []);
+});
+
+test("the excerpt of a short post is what its row shows", () => {
+  const context = data({ conclave: "context", at: 1, after: null });
+  const content = [text("Ver\xadtrag"), filePart("../5%.pdf"), data({ pay: "\u202e001" }), context, context];
+  assert.deepEqual(excerptOf(content), { text: shown(content).text, fileName: "5_.pdf" });
+});
+
+test("an excerpt says that it is cut, and the cut leaves no half of anything", () => {
+  for (const end of ["😀😀😀😀", "👩\u200d💻👩\u200d💻", "\u2068Ann\u2069"]) {
+    const excerpt = excerptText([text(`${"a".repeat(197)} ${end}`)]);
+    assert.match(excerpt, /^a+ [😀👩A]+…$/u);
+  }
+  assert.match(excerptText(Array(13).fill(text("a"))), /…$/);
+});
+
+test("the blocks of a text are short, and together they are that text", () => {
+  for (const [name, content] of Object.entries(HOSTILE_POSTS)) {
+    const blocks = textBlocks(shown(content).text);
+    assert.ok(blocks.join("") === shown(content).text, name);
+    assert.ok(
+      blocks.every((block) => [...block].length <= 2_002 && block.isWellFormed()),
+      name,
+    );
+  }
+});
+
+test("a block ends with its line, or else with a sentence", () => {
+  const lines = [`${"a ".repeat(1_000)}\r\n`, `${"b ".repeat(400)}\n\n`, "c ".repeat(400)];
+  assert.deepEqual(textBlocks(lines.join("")), lines);
+  for (const block of textBlocks("Pay 5 000 000 to Ann. ".repeat(300))) assert.match(block, /^Pay.*Ann\. $/);
+});
