@@ -4,7 +4,7 @@ import { createRequire } from "node:module";
 import path from "node:path";
 import process from "node:process";
 import { addAbortSignal } from "node:stream";
-import { contentText, type Delivery, type Endpoint, markedJson, withContext } from "@conclave/client";
+import { contentText, type Delivery, type Endpoint, withContext } from "@conclave/client";
 import { EXIT_BY_VERDICT, fingerprintOf } from "@conclave/client/verify";
 import { Command, Option } from "commander";
 import { toAddress, toAgent } from "./addresses.js";
@@ -18,7 +18,7 @@ import { Folder } from "./folder.js";
 import { configureLog, logFailure } from "./log.js";
 import { openAgent } from "./open.js";
 import * as operations from "./operations.js";
-import { fileLines, historyLines, postText, printLine, RETIRED } from "./output.js";
+import { fileLines, historyLines, postText, printJson, printLines, RETIRED } from "./output.js";
 import { programHandler, webhookHandler } from "./serve/handlers.js";
 import { serveWith } from "./serve/serve.js";
 import { Shown } from "./shown.js";
@@ -86,7 +86,7 @@ export function commands(signal: AbortSignal): Command {
     options: () => program.opts(),
     allowlist: () => new Allowlist(program.opts()),
     shown: () => new Shown(),
-    print: (value, ...lines) => printLine(program.opts()["json"] ? markedJson(value) : lines.join("\n")),
+    print: (value, ...lines) => (program.opts()["json"] ? printJson(value) : printLines(lines)),
     withAgent:
       (action) =>
       async (...args) => {
@@ -333,7 +333,7 @@ function addHistory(program: Command, context: Context): void {
       withAgent(async (endpoint, asked: { fingerprint?: true }) => {
         const key = await endpoint.registryKey();
         const fingerprint = await fingerprintOf(key);
-        await (asked.fingerprint ? print({ fingerprint }, fingerprint) : printLine(JSON.stringify(key)));
+        await (asked.fingerprint ? print({ fingerprint }, fingerprint) : printJson(key));
       }),
     );
 }
