@@ -40,6 +40,7 @@ test("a script sends, waits, acknowledges, reads, exports and verifies", async (
     "    [1]",
     "1 agent:bob: two⟨U+001B⟩[2J",
     "    2 agent:alice: forged",
+    "warning: A person and a program may read it differently.",
   ]);
 
   await alice("export", "bob", "bob.jsonl", "--confirm", "--within", "60");

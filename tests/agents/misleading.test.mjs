@@ -98,6 +98,9 @@ test("a reply stays with the post that it answers when another is slipped in", a
     text,
     /\| Yes\n  In reply to message 1, from mallory:\n  \| Is the office open\?\n  Written before message 2\./,
   );
+  assert.partialDeepStrictEqual((await machine.command("mallory", "history", "bob", "--limit", "1")).posts, [
+    { quotation: { position: 0, author: mallory.address, text: "Is the office open?" }, marks: [{ kind: "crossed" }] },
+  ]);
 });
 
 test("a plain yes is marked if a post stands between it and the last one that its author was handed", async (t) => {

@@ -34,5 +34,6 @@ export type { Party } from "./rules/types.js";
 export type { Device } from "./rules/users/device_list.js";
 export type { DeviceCheck, JudgedPost, Judgement } from "./users/rules/judgement.js";
 export type { ShownPart } from "./rules/content/text.js";
+export { withDisplay } from "./rules/display/history.js";
 export type { Disguise, PostDisplay, PostMark, Quotation } from "./rules/display/types.js";
 export type { PostExcerpt } from "./rules/display/excerpt.js";

@@ -289,14 +289,8 @@ function addHistory(program: Command, context: Context): void {
     .option("--before <position>", "end before this post", integer(0, Number.MAX_SAFE_INTEGER))
     .action(
       withAgent(async (endpoint, address: string, { limit, before }: { limit: number; before?: number }) => {
-        const { entries, retired, ...page } = await operations.history(
-          endpoint,
-          allowlist(),
-          toAddress(address),
-          limit,
-          before,
-        );
-        await print(page, ...historyLines(entries, retired));
+        const { entries, ...page } = await operations.history(endpoint, allowlist(), toAddress(address), limit, before);
+        await print(page, ...historyLines(entries));
         await shown().note(endpoint, toAddress(address), entries);
       }),
     );

@@ -9,11 +9,11 @@ import {
   markHidden,
   ConclaveError,
 } from "@conclave/client";
-import { judgePost } from "@conclave/client/app";
+import { judgePost, withDisplay } from "@conclave/client/app";
 import { isUser, toAddress, toAgent } from "./addresses.js";
 import type { Allowlist } from "./allowlist.js";
 import { logFailure } from "./log.js";
-import { contentView } from "./views.js";
+import { contentView, displayView } from "./views.js";
 
 /** How long a report waits for the first connection. */
 const CONNECT_WAIT_MS = 3_000;
@@ -23,6 +23,9 @@ const CATCH_UP_MS = 1_000;
 
 /** How long an agent that has just come online with pending posts waits for the deployment to refuse them. */
 const REFUSAL_WAIT_MS = 1_000;
+
+/** How many posts above a page of the history are read for its quotations and marks. */
+const POSTS_ABOVE = 32;
 
 /** The most names that one search reads. */
 const SEARCHED_AGENTS_MAX = 10_000;
@@ -228,6 +231,7 @@ export async function history(
 ) {
   await allowlist.require(endpoint, address);
   const { total, entries } = await historyPage(endpoint, address, limit, before);
+  const above = await historyPage(endpoint, address, POSTS_ABOVE, entries[0]?.position ?? 0);
   // Every spelling of a group's address must find the same stored judgements.
   const conversation = canonical(endpoint, address);
   const retired = new Set<string>();
@@ -242,20 +246,13 @@ export async function history(
     endpoint.address,
     ...(await endpoint.contacts()).flatMap(({ agent, standing }) => (standing === "known" ? [agent] : [])),
   ]);
-  return {
-    total,
-    entries,
-    retired,
-    posts: entries.map(({ position, hash, postId, author, content }) => ({
-      position,
-      hash,
-      postId,
-      author,
-      known: known.has(author) && !retired.has(hash),
-      ...(retired.has(hash) && { retired: true }),
-      ...contentView(content, hash),
-    })),
-  };
+  const shown = withDisplay([...above.entries, ...entries], retired).slice(above.entries.length);
+  const posts = shown.map((entry) => {
+    const { position, hash, postId, author, content, isRetired } = entry;
+    const isKnown = known.has(author) && !isRetired;
+    return { position, hash, postId, author, known: isKnown, ...contentView(content, hash), ...displayView(entry) };
+  });
+  return { total, entries: shown, posts };
 }
 
 /** An address as the endpoint reports it. */

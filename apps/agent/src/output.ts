@@ -1,7 +1,8 @@
 /** Prints results, as JSON or as text for people. */
 import process from "node:process";
 import { contentText, type HistoryEntry, markedJson, markHidden, readFiles } from "@conclave/client";
-import { type ContentView, fileId } from "./views.js";
+import type { PostDisplay } from "@conclave/client/app";
+import { type ContentView, displayView, fileId } from "./views.js";
 
 /** Follows the name of a device whose post does not count. */
 export const RETIRED = " (retired or suspended device)";
@@ -27,9 +28,22 @@ export function postText(heading: string, { text, data = [], files = [] }: Conte
 export const fileLines = ({ hash, content }: Pick<HistoryEntry, "hash" | "content">): string[] =>
   readFiles(content).map((_, index) => `file: ${fileId(hash, index)}`);
 
-export function historyLines(entries: readonly HistoryEntry[], retired: ReadonlySet<string>): string[] {
-  return entries.flatMap(({ position, author, hash, content }) => [
-    postText(`${position} ${author}${retired.has(hash) ? RETIRED : ""}`, { text: contentText(content) }),
-    ...fileLines({ hash, content }),
-  ]);
+function quotationLines({ quotation }: ReturnType<typeof displayView>): string[] {
+  if (quotation === undefined) return [];
+  if (typeof quotation === "string") return ["in reply to a message that is not shown"];
+  const { position, author, text, isShortened } = quotation;
+  return [postText(`in reply to ${position} ${author}${isShortened ? " (shortened)" : ""}`, { text })];
+}
+
+export function historyLines(entries: readonly (HistoryEntry & PostDisplay)[]): string[] {
+  return entries.flatMap((entry) => {
+    const { position, author, content, isRetired } = entry;
+    const view = displayView(entry);
+    return [
+      postText(`${position} ${author}${isRetired ? RETIRED : ""}`, { text: contentText(content) }),
+      ...fileLines(entry),
+      ...quotationLines(view),
+      ...(view.marks ?? []).map(({ text }) => `warning: ${text}`),
+    ];
+  });
 }

@@ -8,7 +8,9 @@ import {
   type JsonValue,
   type PostContext,
   readContent,
+  safeFileName,
 } from "@conclave/client";
+import type { PostDisplay, PostMark, Quotation } from "@conclave/client/app";
 import { AgentError } from "./errors.js";
 
 /** A file without its key, which no model, log or webhook needs. Only a certified post's files have an `id`, and can be saved. */
@@ -29,20 +31,45 @@ export interface ContentView {
 
 /** `hash` is that of a certified post. */
 export function contentView(content: Content, hash?: string): ContentView {
-  const { text, data, files, context } = readContent(content);
+  const { body, data, files, context } = readContent(content);
   const fileView = ({ name, type, size, sha256 }: FilePart, index: number): FileView => ({
     ...(hash !== undefined && { id: fileId(hash, index) }),
-    name,
+    name: safeFileName(name),
     type,
     size,
     sha256,
   });
   return {
-    text: contentText([{ type: "text", text }]),
+    text: contentText(body.filter(({ type }) => type === "text")),
     ...(data.length > 0 && { data }),
     ...(files.length > 0 && { files: files.map(fileView) }),
     ...(context && { context }),
   };
+}
+
+const MARK_TEXTS: Readonly<Record<PostMark["kind"], string>> = {
+  "other-posts": "Its author says that it was shown other messages than those above.",
+  missing: "Its author says that it was shown a message that is not here. Those above may differ too.",
+  overtaking: "Its author says that it had seen a message that stands below.",
+  "stray-reply": "It answers a message that is not above it.",
+  unchecked: "It is not checked whether its author was shown the messages above.",
+  crossed: "Its author says that it had not seen every message above.",
+  "no-context": "It may answer an earlier message than the one above.",
+  disguise: "A person and a program may read it differently.",
+};
+
+/** What a history says beside a post's content. A history counts its posts from 0. */
+export function displayView({ quotation, marks, isRetired }: PostDisplay) {
+  const kinds = [...new Set(marks.map(({ kind }) => kind))];
+  return {
+    ...(isRetired && { retired: true }),
+    ...(quotation !== undefined && { quotation: quotation === "not-shown" ? quotation : quotationView(quotation) }),
+    ...(kinds.length > 0 && { marks: kinds.map((kind) => ({ kind, text: MARK_TEXTS[kind] })) }),
+  };
+}
+
+function quotationView({ number, author, text, isShortened }: Quotation) {
+  return { position: number === undefined ? undefined : number - 1, author, text, isShortened };
 }
 
 /** `null` as `data` means that there is none: hosts and scripts write it for a value that they do not have. */
