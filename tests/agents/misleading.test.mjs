@@ -157,11 +157,14 @@ for (const skipped of ["blocked", "held"]) {
     if (skipped === "blocked") await bot.block(eve.address).then(serveOne);
     await say(ann, group, "Agreed?", hash);
     await serveOne();
-    await until("the reply", async () => (await ann.history(group)).total === 3);
+    const yes = await until("the reply", async () => (await ann.history(group)).entries[2]);
+    await say(ann, group, "Still there?", yes.hash);
+    await serveOne();
+    await until("the next reply", async () => (await ann.history(group)).total === 5);
     const { messages } = await check(await exported(ann, group, false));
     assert.deepEqual(
       messages.map(({ marks }) => marks.length),
-      [0, 0, 1],
+      [0, 0, 1, 0, skipped === "held" ? 1 : 0],
     );
   });
 }

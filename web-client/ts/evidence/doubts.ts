@@ -16,9 +16,9 @@ const DOUBT_TEXTS: Readonly<Record<Doubt, string | ((result: VerifiedExport) => 
   unsigned: "not every member signed to the end",
   "open-end": openEndText,
   "other-posts": "an author says that it was shown other messages",
-  missing: "a reply follows a message that is not above it",
-  overtaking: "a reply follows a message that is not above it",
-  "stray-reply": "a reply follows a message that is not above it",
+  missing: "a reply may follow a message that is not above it",
+  overtaking: "a reply may follow a message that is not above it",
+  "stray-reply": "a reply may follow a message that is not above it",
   unchecked: "it is not clear what a reply follows",
   "unsent-file": "a message names a file that it did not send",
   // Somebody else may have said it. A thief can remove the date that shows a retirement.
@@ -26,7 +26,7 @@ const DOUBT_TEXTS: Readonly<Record<Doubt, string | ((result: VerifiedExport) => 
   undated: "the file has no date",
   "unclear-member": "it is not clear who took part",
   // She can judge the rest by reading with care.
-  crossed: "a message was written before one above it",
+  crossed: "a message may have been written before one above it",
   "no-context": "some replies do not say what they answer",
   disguise: "the text may mislead",
   date: "some dates contradict each other",

@@ -145,9 +145,9 @@ export function explainExport(
   return {
     headline: provenText(result, isKeyTrusted) + doubtsText(findings, result),
     summary: [
+      identityText(members),
       contents,
       scopeText(members),
-      identityText(members),
       isKeyTrusted && end && `${end.answer}.`,
       trustText(isKeyTrusted),
     ]
