@@ -48,7 +48,9 @@ export function shownParts({ body }: Pick<ContentReading, "body">, marker = new 
     if (part.type === "text") return { kind: "text", text: marker.mark(tidyProse(part.text, marker)) };
     const file = readFile(part);
     if (file !== undefined) return shownFile(file);
-    return { kind: "data", text: markStrings(JSON.stringify(part.value), (text) => marker.mark(text)) };
+    const json = markStrings(JSON.stringify(part.value), (text) => marker.mark(text));
+    // A direction mark in one string can move its neighbours on the line.
+    return { kind: "data", text: marker.mark(json) };
   });
 }
 

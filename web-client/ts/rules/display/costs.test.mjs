@@ -37,8 +37,8 @@ test("no pattern backtracks over a long text", () => {
 test("direction marks that are too many to check are marked, however a post spreads them", () => {
   const lines = Array.from({ length: 200 }, (_, at) => `${PRICE}פריט ${at}`);
   const spread = (some) => [[text(some.join(" "))], [text(some.join("\n"))], some.map(text), [data(some)]];
-  for (const content of spread(lines.slice(0, 30)).slice(0, 3)) assert.deepEqual(shown(content).marks, []);
-  for (const content of spread(lines)) {
+  for (const content of spread(lines.slice(0, 20))) assert.deepEqual(shown(content).marks, []);
+  for (const content of [...spread(lines), [data([PRICE, "a".repeat(2_000)])]]) {
     const { parts, marks } = shown(content);
     assert.match(parts.at(-1).text, /⟨U\+200F/);
     assert.deepEqual(marks[0], { kind: "disguise", disguise: "hidden-text" });
