@@ -65,6 +65,14 @@ describe("the backend's times", { concurrency: true, timeout: 10 * SOON_MS }, ()
     assert.ok(times[0] < times[1], times.join());
   });
 
+  test("an object that forgets a conversation deletes its times", async (t) => {
+    const ann = await open(t, "ann-gone");
+    const { hash } = await ann.send(await objects.call("clerk", "start"), "quiet hello");
+    assert.ok((await objects.call("clerk", "receivedAt", ann.address, [hash]))[0] > 0);
+    await objects.call("clerk", "forget", ann.address);
+    assert.deepEqual(await objects.call("clerk", "keys", "local", hash), []);
+  });
+
   test("a view and an object name only the author who proposes and never signs, also after a reload and a wake", async (t) => {
     const { address, ann, ben, cem, witness } = await groupOfFour(t, "stall");
     await cem.close();

@@ -1,7 +1,7 @@
 //! Tests whom a conversation awaits, and the Router's times from which a shell says since when. Member 0 watches, and
 //! member 1 deviates.
 
-use conclave_conversation::engine::{CacheInput, Choice, Step, WaitingFor};
+use conclave_conversation::engine::{CacheInput, Step, WaitingFor};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::values::Plaintext;
 
@@ -128,9 +128,9 @@ fn a_replaced_text_arrives_with_its_proposal() {
 
 #[test]
 fn a_lazy_engine_that_is_behind_has_an_arrival_for_each_post() {
-    let (mut world, everyone) = founded(4);
-    world.choose(0, Choice::Accept(everyone.clone()));
-    let mut world = lazy(world);
+    let mut world = lazy(World::new(4));
+    let everyone = world.everyone();
+    assert!(world.post(0, &everyone, "genesis"));
     world.members[0].sees_unread = true;
     sleep(&mut world);
     for number in 0..6 {
