@@ -99,6 +99,11 @@ const SCRIPTS = {
   "docs/conversations.md": {
     addressWith: certifiesOffer,
     onReadable: (code) => stage.run(code).then(() => stage.prints(/\[\]/)),
+    ShownRows: async (code, { endpoint }) => {
+      const ida = await stage.open("user:ida");
+      await stage.run(code, { endpoint, deal: await dealOf(endpoint, ida) });
+      await hasText(ida, endpoint.address, "Yes");
+    },
     "deal.export": async (code, { endpoint }) => {
       const deal = await dealOf(endpoint, await stage.open("user:gus"));
       const file = (await stage.run(code, { deal }))("file");
