@@ -84,6 +84,7 @@ const LineItem = /* @__PURE__ */ memo(function LineItem({
         <Names parties={members} show={show} />
         <span className="conclave-when">{mark === undefined ? time && show.time(time) : <b>{mark}</b>}</span>
         <span className="conclave-last">
+          {last?.isRetired && <b className="conclave-caution">{words.isRetired} </b>}
           <Preview summary={summary} show={show} />
         </span>
         {unread > 0 && (

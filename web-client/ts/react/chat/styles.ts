@@ -163,7 +163,7 @@ const POSTS = `
 .conclave-quote .conclave-names small { border-color: inherit; color: inherit; }
 /* A quotation leads here. */
 .conclave-post:has(.conclave-receipt:focus) > .conclave-bubble { outline: 1px solid var(--_accent); outline-offset: 2px; }
-.conclave-post > [data-mark] { max-width: min(100%, 32rem); padding-top: 0.125rem; }
+.conclave-post > p { max-width: min(100%, 32rem); padding-top: 0.125rem; }
 .conclave-post > .conclave-alert { font-weight: 600; }
 .conclave-post[data-mine] > [data-mark] { text-align: end; }
 .conclave-bubble > .conclave-attachment { margin-inline: -0.375rem; }

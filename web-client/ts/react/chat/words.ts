@@ -36,6 +36,8 @@ export interface ChatWords {
   readonly isInvitation: string;
   /** Marks a conversation in the list that retirements have ended. */
   readonly isEnded: string;
+  /** Stands in the list before a last post that has the warning `fromRetired`. */
+  readonly isRetired: string;
   /** Stands for the last post of a conversation that has none. */
   readonly noPosts: string;
 
@@ -253,6 +255,7 @@ export const CHAT_WORDS: ChatWords = {
   unread: "unread",
   isInvitation: "Invitation",
   isEnded: "Ended",
+  isRetired: "Retired device:",
   noPosts: "No posts yet",
 
   choose: "Choose a conversation",
