@@ -381,7 +381,7 @@ export class Endpoint {
    */
   history(address: Address, options: HistoryOptions = {}): History {
     checkOptions.history(options);
-    return new History(this.#client, this.#snapshots, address, options);
+    return new History(this.#client, this.#snapshots, address, options, { isLazy: this.#host.lazy !== undefined });
   }
 
   /**

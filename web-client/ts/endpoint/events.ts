@@ -2,11 +2,12 @@
  * The engine may run in another tab, but every tab needs its events. This follows them in one tab, for `Endpoint.events`,
  * `Endpoint.state` and the log.
  */
+import { withLazyContent } from "../rules/content/lazy.js";
 import type { EndpointEvent, EndpointState, PostEvent } from "../rules/events.js";
 import { type CertifiedRecord, entryOf, readDescriptor } from "../rules/evidence/certified.js";
 import { logEvent } from "../rules/log/events.js";
 import { errorFields } from "../rules/log/line.js";
-import type { AgentAddress, Content } from "../rules/types.js";
+import type { AgentAddress } from "../rules/types.js";
 import type { AsyncReader } from "../rules/util/async_reader.js";
 import { Broadcast } from "../rules/util/broadcast.js";
 import { LiveState, MISSED } from "../owner/live_state.js";
@@ -86,16 +87,8 @@ function copyOf(raw: Exclude<Parameters<Watcher>[0][number], RawViewEvent>, isLa
   return structuredClone(raw);
 }
 
-/**
- * Parsed, 32 KB of nested objects take 600 KB. A Durable Object has no room for that, so its events keep the text, and parse it at
- * each use. Elsewhere the content keeps its identity, by which a view caches its rows.
- */
+/** Outside a Durable Object the content keeps its identity, by which a view caches its rows. */
 function toPostEvent({ content: json, ...rest }: RawPostEvent, isLazy: boolean): PostEvent {
-  const event = {
-    ...structuredClone(rest),
-    get content() {
-      return JSON.parse(json) as Content;
-    },
-  };
+  const event = withLazyContent(structuredClone(rest), json);
   return isLazy ? event : { ...event };
 }

@@ -3,6 +3,8 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { describe, test } from "node:test";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { exportHistory, History, Snapshots } from "./history.ts";
 import { ConclaveError } from "../../rules/errors.ts";
 
@@ -39,6 +41,26 @@ describe("pages of a history", () => {
       assert.equal(await (await exportHistory(clientOf(...sizes), "agent:bob", undefined)).text(), file);
       assert.equal((await read(clientOf(...sizes))).entries.length, end[0]);
     }
+  });
+
+  test("in a Durable Object, posts of deeply nested data take about the memory of their text", async () => {
+    const count = 100;
+    const content = [{ type: "data", value: Array(100).fill(JSON.parse(`${'{"":'.repeat(58)}0${"}".repeat(58)}`)) }];
+    const record = JSON.parse(items[0]);
+    record.actionCertifiedRecord.recordCore.action.postIntent.content = content;
+    const head = JSON.stringify({ end: [count, 0], head: null, from: [0, 0], next: [count, 0] });
+    const page = [head, descriptor, ...Array(count).fill(JSON.stringify(record))].join("\n");
+    setFlagsFromString("--expose-gc");
+    const heapBytes = () => {
+      runInNewContext("gc()");
+      return process.memoryUsage().heapUsed;
+    };
+    const before = heapBytes();
+    const history = new History({ call: async () => page }, new Snapshots(), "agent:bob", {}, { isLazy: true });
+    const entries = await Array.fromAsync(history);
+    const bytes = heapBytes() - before;
+    assert.ok(bytes < 2 * page.length, `${bytes} bytes for ${page.length} characters`);
+    assert.deepEqual(entries[count - 1].content, content);
   });
 
   test("a page that is empty before the end fails the reading: what is missing is not passed over in silence", async () => {

@@ -2,6 +2,7 @@
  * A history can be too long to read at once, and it grows while an app reads it. So this reads it from the agent's store in pages of one
  * *snapshot*, which is the history up to where it ended at the first read. Start at `History`. `exportHistory` writes the pages as a file.
  */
+import { withLazyContent } from "../../rules/content/lazy.js";
 import { ConclaveError, invalidOptions } from "../../rules/errors.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { Address, HistoryEntry } from "../../rules/types.js";
@@ -175,19 +176,27 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
   readonly #snapshots: Snapshots;
   readonly #address: Address;
   readonly #options: HistoryOptions;
+  readonly #isLazy: boolean;
   #first: Promise<HistoryPage> | undefined;
 
   /**
-   * Use `Endpoint.history` instead.
+   * Use `Endpoint.history` instead. `isLazy` is true in a Durable Object.
    *
    * @internal
    */
-  constructor(client: Caller, snapshots: Snapshots, address: Address, options: HistoryOptions) {
+  constructor(
+    client: Caller,
+    snapshots: Snapshots,
+    address: Address,
+    options: HistoryOptions,
+    { isLazy = false } = {},
+  ) {
     bindMembers(this);
     this.#client = client;
     this.#snapshots = snapshots;
     this.#address = address;
     this.#options = { ...options };
+    this.#isLazy = isLazy;
   }
 
   // oxlint-disable-next-line unicorn/no-thenable -- `await` reads one page.
@@ -253,7 +262,9 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
       let [position] = from;
       for (const line of items) {
         const item = JSON.parse(line) as CertifiedRecord | CompletedReanchor;
-        if (item.kind === "certified_record") entries.push(entryOf(item, position++, members));
+        if (item.kind !== "certified_record") continue;
+        const entry = entryOf(item, position++, members);
+        entries.push(this.#isLazy ? withLazyContent(entry, JSON.stringify(entry.content)) : entry);
       }
       // Do not offer another page if only re-anchors remain.
       if (next[0] >= end[0]) return { entries, total: end[0], next: undefined };
