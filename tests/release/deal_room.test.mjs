@@ -117,7 +117,7 @@ describe("a dispute in the deal room", () => {
     await eventually("Ben's next mail", () => mailsTo(BEN) > mails);
   });
 
-  test("a backdated delivery stands after the cancellation, with the witness's time", async () => {
+  test("a backdated delivery stands after the cancellation, with the backend's time", async () => {
     await press(ann, "Block");
     await ann.getByText("You have blocked").waitFor();
     const { current, witnesses } = await (await call(SUPPORT, "GET", "/record")).json();

@@ -1,11 +1,15 @@
-// Tests the rules of examples/deal-room against a dishonest party. tests/release/deal_room.test.mjs runs the whole app.
+// Tests the rules of examples/deal-room against a dishonest party. The files of this name in tests/agents and tests/release run
+// its witnesses, and the whole app.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { withFindings } from "../../examples/deal-room/src/findings.js";
-import { DealRecord } from "../../examples/deal-room/worker/record.js";
+import { findingsOf } from "../../examples/deal-room/src/findings.js";
+import { ANNOUNCED_LENGTH_MAX, DealRecord } from "../../examples/deal-room/worker/record.js";
+import { cardsOf, supportHtml } from "../support/support_page.mjs";
 
 const DAY_MS = 86_400_000;
+const DEVICES = ["ann", "ben"];
+const OK = ["ok", "ok"];
 const WITNESSES = ["a", "b"];
 
 /** A deal in which Ann has begun the conversation `first`, and one post is certified. */
@@ -19,71 +23,121 @@ function begun() {
   });
   record.begin({ users: ["Ann", "Ben"], witnesses: WITNESSES });
   invite(record, "first", "ann", ["ann", "ben"]);
-  record.onPost(post("first", "ann", "hello"), true, 0);
-  return { record, rows };
+  certify(record, post("first", "ann", "hello"), 0);
+  return record;
 }
 
 const invite = (record, address, from, devices) =>
   assert.ok(record.admit({ address, from, devices, members: [...devices, ...WITNESSES] }, 0));
-const post = (address, author, text, postId = text) => ({ address, author, postId, hash: text, content: text });
+const post = (address, author, text, postId = text) => ({
+  address,
+  author,
+  postId,
+  hash: text,
+  content: [{ type: "text", text }],
+});
 const entry = (one) => ({ ...one, actionSigners: [{ agent: one.author }], durabilitySigners: [] });
+const certify = (record, one, now, checks = OK) => record.onJudged(one.address, record.onPost(one, true, now), checks);
+const pageOf = (notes) => cardsOf(supportHtml({ notes, devices: DEVICES, users: ["Ann", "Ben"] }));
+const lastNotes = (record) => record.notesOf("first").slice(1);
 
 test("a new conversation ends the current one only with a certified post", () => {
-  const { record } = begun();
+  const record = begun();
   invite(record, "second", "ben2", ["ann", "ben2"]);
-  record.onPost(post("second", "ben2", "new"), false, 1);
+  record.onJudged("second", record.onPost(post("second", "ben2", "new"), false, 1), OK);
   assert.equal(record.deal.current, "first");
-  record.onPost(post("second", "ben2", "new"), true, 2);
+  const slow = record.onPost(post("first", "ann", "slow"), true, 1);
+  certify(record, post("second", "ben2", "new"), 2);
   assert.equal(record.deal.current, "second");
-  record.onPost(post("first", "ann", "hello"), true, 3);
-  assert.equal(record.deal.current, "second", "a repeated delivery changes nothing");
+  certify(record, post("first", "ann", "hello"), 3);
+  record.onJudged("first", slow, OK);
+  assert.equal(record.deal.current, "second", "a repeated delivery or a slow lookup changes nothing");
+});
+
+test("a conversation with a retired or suspended device never becomes the current one, whoever writes", () => {
+  const record = begun();
+  invite(record, "second", "ann2", ["ann2", "ben"]);
+  certify(record, post("second", "ann2", "new"), 1);
+  certify(record, post("first", "ann", "the thief"), 2, ["suspended", "ok"]);
+  certify(record, post("first", "ben", "to the thief"), 3, ["retired", "ok"]);
+  assert.equal(record.deal.current, "second");
+  assert.deepEqual(
+    lastNotes(record).map(({ device }) => device),
+    ["suspended", "ok"],
+  );
+});
+
+test("after a retirement, a device's post is marked and its signature shows nothing, also if the witness learnt of it late", () => {
+  const record = begun();
+  const posts = [
+    post("first", "ben", "offer"),
+    post("first", "ann", "no"),
+    post("first", "ben", "again"),
+    post("first", "ann", "yes"),
+  ];
+  for (const [now, one] of posts.entries()) certify(record, one, now);
+  const states = [{ agent: "ann", state: "retired", since: new Date(2).toISOString() }];
+  const [offer, no, again, yes] = findingsOf({ posts: posts.map(entry), states }, lastNotes(record), DEVICES, 0);
+  assert.deepEqual([offer.readerHasIt, no.device, again.readerHasIt, yes.device], [true, "ok", false, "retired"]);
 });
 
 test("only the post with which a person returns to an ended conversation is marked", () => {
-  const { record } = begun();
+  const record = begun();
   invite(record, "second", "ben2", ["ann", "ben2"]);
   const posts = [post("second", "ben2", "new"), post("first", "ben", "back"), post("first", "ann", "honest")];
-  for (const one of posts) record.onPost(one, true, 1);
+  for (const one of posts) certify(record, one, 1);
   assert.deepEqual(
-    record.postsOf("first", posts.map(entry), 2).map(({ isReturn }) => isReturn),
+    [...record.notesOf("second"), ...lastNotes(record)].map(({ isReturn }) => isReturn),
     [false, true, false],
   );
 });
 
-test("a text that replaces an announced one gets its own time, and no content stays", () => {
-  const { record, rows } = begun();
-  record.onPost(post("first", "ben", "a long text", "id"), false, 1);
-  assert.equal(record.postsOf("first", [], 2)[0].content, "a long text");
-  assert.equal(record.onPost(post("first", "ben", "short", "id"), true, 3), 3);
-  assert.doesNotMatch(JSON.stringify([...rows.values()]), /a long text|short/);
+test("replaced texts use up only their author's room, and the page says so", () => {
+  const record = begun();
+  const long = (author, hash) => ({ ...post("first", author, "x".repeat(0.6 * ANNOUNCED_LENGTH_MAX), hash), hash });
+  record.onPost(long("ben", "honest"), false, 1);
+  certify(record, long("ben", "honest"), 1);
+  record.onPost(long("ben", "replaced"), false, 2);
+  certify(record, post("first", "ben", "short", "replaced"), 2);
+  const dropped = record.onPost(long("ben", "too much"), false, 3);
+  record.onPost(long("ann", "hers"), false, 3);
+  assert.deepEqual(
+    lastNotes(record).flatMap(({ hash, json }) => (json ? hash : [])),
+    ["replaced", "hers"],
+  );
+  assert.match(pageOf([dropped])[0], /not kept this text, because Ben/);
+});
+
+test("a post is dated by the backend, however late the witness has read it", () => {
+  const record = begun();
+  const cancel = post("first", "ann", "I cancel");
+  cancel.content.push({ type: "data", value: { conclave: "context", at: DAY_MS, after: null } });
+  const note = record.onPost(cancel, false, DAY_MS + 500_000);
+  const isBlamed = (receivedAt) => pageOf([{ ...note, receivedAt }])[0].includes("That date is false");
+  assert.deepEqual([DAY_MS, undefined, note.seenAt].map(isBlamed), [false, false, true]);
 });
 
 test("a post that is announced on one day and proposed on the next is marked", () => {
-  const { record } = begun();
   const posts = [post("first", "ann", "I cancel"), post("first", "ben", "the logo")];
-  record.onPost(posts[1], false, 1);
-  for (const one of posts) record.onPost(one, true, DAY_MS);
-  const found = withFindings(record.postsOf("first", posts.map(entry), DAY_MS), ["ann", "ben"], DAY_MS);
+  const notes = [DAY_MS, 1].map((receivedAt, index) => ({ hash: posts[index].hash, receivedAt, certifiedAt: DAY_MS }));
+  const found = findingsOf({ posts: posts.map(entry) }, notes, DEVICES, DAY_MS);
   assert.deepEqual(
-    found.map(({ receivedAt, isCertifiedLate }) => [receivedAt, isCertifiedLate]),
-    [
-      [DAY_MS, false],
-      [1, true],
-    ],
+    found.map(({ isCertifiedLate }) => isCertifiedLate),
+    [false, true],
   );
 });
 
 test("a signature that is added later does not get the time of the post", () => {
-  const { record } = begun();
+  const record = begun();
   const cancel = post("first", "ann", "I cancel");
-  record.onPost({ ...cancel, signedBy: ["ann", ...WITNESSES] }, true, 1);
-  const history = [{ ...entry(cancel), durabilitySigners: [{ agent: "ben" }] }];
-  const [found] = withFindings(record.postsOf("first", history, 2), ["ann", "ben"], 2);
+  certify(record, { ...cancel, signedBy: ["ann", ...WITNESSES] }, 1);
+  const posts = [{ ...entry(cancel), durabilitySigners: [{ agent: "ben" }] }];
+  const [found] = findingsOf({ posts }, lastNotes(record), DEVICES, 2);
   assert.deepEqual([found.readerHasIt, found.readerHadItAt], [true, undefined]);
 });
 
 test("a used-up quota is noted once, with its person and its times", () => {
-  const { record } = begun();
+  const record = begun();
   for (const [now, usedUpBy] of ["ben", "ben", null, "ann"].entries())
     record.onQuota({ address: "first", usedUpBy }, now);
   assert.deepEqual(record.deal.conversations[0].stops, [
@@ -93,16 +147,21 @@ test("a used-up quota is noted once, with its person and its times", () => {
 });
 
 test("closing a deleted deal does not bring it back", () => {
-  const { record } = begun();
+  const record = begun();
   record.delete();
   record.close(1);
   assert.equal(record.deal, undefined);
 });
 
 test("a silence stays in the record after its end, also if the browser has signed", () => {
-  const signers = ["ann", "ben"];
-  const by = (author, certifiedAt, ...others) => ({ author, certifiedAt, signers, firstSigners: [author, ...others] });
-  const silences = (now, ...posts) => withFindings(posts, ["ann", "ben"], now).map(({ silence }) => silence);
+  const by = (author, certifiedAt, ...others) => ({
+    author,
+    hash: certifiedAt,
+    certifiedAt,
+    firstSigners: [author, ...others],
+  });
+  const silences = (now, ...notes) =>
+    findingsOf({ posts: notes.map(entry) }, notes, DEVICES, now).map(({ silence }) => silence);
   assert.deepEqual(silences(4, by("ann", 1), by("ann", 2), by("ben", 3)), [{ until: 3 }, undefined, undefined]);
   assert.deepEqual(silences(4, by("ann", 1, "ben"), by("ann", 2, "ben")), [undefined, undefined]);
   assert.deepEqual(silences(2 * DAY_MS, by("ann", 1, "ben")), [{ until: undefined }]);

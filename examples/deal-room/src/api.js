@@ -1,10 +1,10 @@
 const PROBLEMS = { 400: "Check what you have entered.", 404: "There is no such deal. It may have been deleted." };
 
-/** Calls a route of the Worker. Throws an error with a sentence for the page. */
+/** Calls a route of the Worker, and returns its JSON or its file. Throws an error with a sentence for the page. */
 export async function api(method, path, body) {
   const response = await fetch(`/api/${path}`, { method, body: body && JSON.stringify(body) });
   if (!response.ok) throw new Error(PROBLEMS[response.status] ?? `The server has answered ${response.status}.`);
-  return response.status === 204 ? undefined : response.json();
+  return response.headers.get("content-type") === "application/json" ? response.json() : response.blob();
 }
 
 export const timeText = (ms) => new Date(ms).toLocaleString("en-GB", { dateStyle: "medium", timeStyle: "long" });

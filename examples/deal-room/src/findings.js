@@ -1,4 +1,4 @@
-// What the record of one conversation shows about each post. `posts` are the witness's, and `now` is 0 if the conversation has ended.
+// What the witness's notes add to the report on one conversation's export.
 
 /** Honest clocks differ by less, and the witnesses need less to certify a post. */
 export const GAP_MS_MAX = 300_000;
@@ -6,24 +6,44 @@ export const GAP_MS_MAX = 300_000;
 /** A longer wait for an answer is a silence. */
 const ANSWER_MS_MAX = 86_400_000;
 
-export function withFindings(posts, devices, now) {
-  const certified = posts.filter(({ signers }) => signers);
+/** Returns what the times show about each post of a report's `result`. `now` is 0 if the conversation has ended. */
+export function findingsOf({ posts: history, states = [] }, notes, devices, now) {
+  const byHash = new Map(notes.map((note) => [note.hash, note]));
+  const retiredAt = (device) =>
+    Date.parse(states.find(({ agent, state }) => agent === device && state === "retired")?.since);
+  // A post that was certified after the notes were read has none.
+  const posts = history.map((post) => ({ firstSigners: [], ...byHash.get(post.hash), ...post }));
   return posts.map((post, position) => {
     const reader = devices.find((device) => device !== post.author);
-    if (!post.signers) return { ...post, reader };
-    const rest = certified.slice(position);
-    const isFirstOfTurn = certified[position - 1]?.author !== post.author;
+    const rest = posts.slice(position);
+    // A signature covers all earlier posts too. After a retirement, it may be a thief's.
+    const signedAt = rest.find(({ firstSigners }) => firstSigners.includes(reader))?.certifiedAt;
+    const isOwnersSignature = Number.isNaN(retiredAt(reader)) || signedAt < retiredAt(reader);
+    const hasSigned = (one) => [...one.actionSigners, ...one.durabilitySigners].some(({ agent }) => agent === reader);
     return {
       ...post,
+      // The witness can learn of a retirement a minute late.
+      device: post.certifiedAt >= retiredAt(post.author) ? "retired" : post.device,
       reader,
-      // A signature covers all earlier posts too.
-      readerHasIt: rest.some(({ signers }) => signers.includes(reader)),
-      readerHadItAt: rest.find(({ firstSigners }) => firstSigners.includes(reader))?.certifiedAt,
+      readerHasIt: isOwnersSignature && rest.some(hasSigned),
+      readerHadItAt: isOwnersSignature ? signedAt : undefined,
       // An author can announce a post, and propose it days later.
       isCertifiedLate: post.certifiedAt - post.receivedAt > GAP_MS_MAX,
-      silence: isFirstOfTurn ? silenceOf(reader, rest, now) : undefined,
+      silence:
+        posts[position - 1]?.author === post.author || post.certifiedAt === undefined
+          ? undefined
+          : silenceOf(reader, rest, now),
     };
   });
+}
+
+/** Returns the notes of the posts that the history lacks. `replacedBy` is the number of the message that has taken a post's id. */
+export function uncertifiedOf(history, notes) {
+  const hashes = new Set(history.map(({ hash }) => hash));
+  const numbers = new Map(history.map(({ author, postId, position }) => [`${author} ${postId}`, position + 1]));
+  return notes
+    .filter(({ hash }) => !hashes.has(hash))
+    .map((note) => ({ ...note, replacedBy: numbers.get(`${note.author} ${note.postId}`) }));
 }
 
 /** The reader was silent after the first of `posts` if no answer came for a day, or if two posts came without that browser's signature. */

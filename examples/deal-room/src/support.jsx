@@ -1,13 +1,28 @@
 // Support's page of a deal: all its conversations as the first witness has them. It needs no endpoint.
-import { contentText, readContent } from "@conclave/client";
+import { checkExport } from "@conclave/client/verify";
 import { useCallback, useEffect, useState } from "react";
 import { api, timeText } from "./api.js";
-import { GAP_MS_MAX, withFindings } from "./findings.js";
+import { Posts } from "./posts.jsx";
+
+/** Reads one conversation after the other, because the witness has each export in its memory. */
+async function readRecord(id) {
+  const deal = await api("GET", `deals/${id}/record`);
+  for (const [index, conversation] of deal.conversations.entries()) {
+    try {
+      // The notes come first. They drop a text when it is certified, and the file must then have it.
+      Object.assign(conversation, await api("GET", `deals/${id}/notes/${index + 1}`));
+      if (conversation.hasFile) conversation.report = await checkExport(await api("GET", `deals/${id}/files/${index + 1}`));
+    } catch (error) {
+      conversation.error = error;
+    }
+  }
+  return deal;
+}
 
 export function Support({ id }) {
   const [{ deal, error }, setState] = useState({});
   const fail = useCallback((thrown) => setState({ error: thrown }), []);
-  const load = useCallback(() => api("GET", `deals/${id}/record`).then((record) => setState({ deal: record }), fail), [id, fail]);
+  const load = useCallback(() => readRecord(id).then((record) => setState({ deal: record }), fail), [id, fail]);
   useEffect(() => void load(), [load]);
   if (!deal) return error ? <p role="alert">{error.message}</p> : <p>Loading…</p>;
 
@@ -18,7 +33,7 @@ export function Support({ id }) {
     <>
       <h1>Record: {deal.title}</h1>
       <p>
-        A deal of {deal.users.join(" and ")}. All times are the witness's, unless an author is named.
+        A deal of {deal.users.join(" and ")}. All times are our servers', unless an author is named.
         {deal.closedAt && ` It was closed on ${timeText(deal.closedAt)}.`}
       </p>
       {deal.conversations.length === 0 && <p className="card">Nobody has written yet.</p>}
@@ -32,14 +47,14 @@ export function Support({ id }) {
 }
 
 function Conversation({ deal, index, grant }) {
-  const { address, devices, begunBy, begunAt, hasCertified, stops, posts } = deal.conversations[index];
+  const { address, devices, begunBy, begunAt, stops, hasFile, report, notes, awaited, error } = deal.conversations[index];
   const before = deal.conversations[index - 1];
   const moved = deal.users.filter((_, side) => before && before.devices[side] !== devices[side]);
   const hasEnded = address !== deal.current || deal.closedAt !== undefined;
   const userOf = (device) => deal.users[devices.indexOf(device)];
   return (
     <section aria-label={`Conversation ${index + 1}`}>
-      <h2>Conversation {index + 1} of {deal.conversations.length}{hasCertified ? hasEnded && ", ended" : ", nothing certified"}</h2>
+      <h2>Conversation {index + 1} of {deal.conversations.length}{hasFile === false ? ", nothing certified" : hasEnded && ", ended"}</h2>
       <p>
         {begunBy} began it on {timeText(begunAt)}.
         {/* The person who begins a conversation also chooses the other's browser, and may choose one that is long gone. */}
@@ -51,11 +66,11 @@ function Conversation({ deal, index, grant }) {
           </mark>
         ))}
       </p>
-      <ol>
-        {withFindings(posts, devices, hasEnded ? 0 : Date.now()).map((post) => (
-          <Post key={post.hash} post={post} userOf={userOf} closedAt={deal.closedAt} />
-        ))}
-      </ol>
+      {error ? (
+        <p role="alert">This conversation could not be read. {error.message}</p>
+      ) : (
+        <Posts {...{ report, notes, awaited, devices }} users={deal.users} closedAt={deal.closedAt} now={hasEnded ? 0 : Date.now()} />
+      )}
       {stops.map(({ device, at, endedAt }) => (
         <mark key={at}>
           {userOf(device)} used up a quota on {timeText(at)}. The witness then read nobody's posts
@@ -63,42 +78,9 @@ function Conversation({ deal, index, grant }) {
         </mark>
       ))}
       <p className="actions">
-        {hasCertified && <a href={`/api/deals/${deal.id}/exports/${index + 1}`}>Save the signed file</a>}
+        {hasFile && <a href={`/api/deals/${deal.id}/exports/${index + 1}`}>Save the signed file</a>}
         {stops.length > 0 && !deal.closedAt && <button onClick={() => grant(index + 1)}>Grant another quota</button>}
       </p>
     </section>
-  );
-}
-
-function Post({ post, userOf, closedAt }) {
-  const { content, receivedAt, certifiedAt, readerHadItAt, silence } = post;
-  const reader = userOf(post.reader);
-  const claimedAt = readContent(content).context?.at;
-  return (
-    <li className="card">
-      <header>
-        <b>{userOf(post.author)}</b> <span>Received {timeText(receivedAt)}</span>
-      </header>
-      <p className="text">{contentText(content)}</p>
-      {!certifiedAt && <mark>Not certified: it has only its author's word.</mark>}
-      {receivedAt - claimedAt > GAP_MS_MAX && (
-        <mark>Its author dates it earlier: {timeText(claimedAt)}. That date is false, or the author was offline.</mark>
-      )}
-      {post.isCertifiedLate && <mark>It was certified only on {timeText(certifiedAt)}. Until then it was not final.</mark>}
-      {post.isReturn && <mark>With this post, its author returned to this conversation from another one.</mark>}
-      {(certifiedAt ?? receivedAt) > closedAt && <mark>It came after the deal was closed.</mark>}
-      {silence && (
-        <mark>
-          {silence.until
-            ? `${reader} was silent here from this post until ${timeText(silence.until)}.`
-            : `${reader} has been silent here since this post.`}
-        </mark>
-      )}
-      {post.readerHasIt ? (
-        <small>The browser of {reader} {readerHadItAt ? `had it by ${timeText(readerHadItAt)}` : "has it by now"}, as a signature shows.</small>
-      ) : (
-        <small className="open">Nothing shows yet that the browser of {reader} got it.</small>
-      )}
-    </li>
   );
 }

@@ -46,12 +46,18 @@ async function routeDeal(request, user, witnesses, path) {
   // An export wakes the witness, so only support gets one of a closed deal.
   if (exported && (isOpen || isSupport(user))) {
     const name = `deal-${deal.id}-${path.split("/").at(-1)}.jsonl`;
-    return first.transcript(exported.address, { "content-disposition": `attachment; filename="${name}"` });
+    const options = { confirm: true, headers: { "content-disposition": `attachment; filename="${name}"` } };
+    return isSupport(user) ? first.transcript(exported.address, options) : first.download(exported.address, options);
   }
   if (isSupport(user)) {
     const full = conversationAt("POST /quotas");
     if (full && isOpen) return onBoth((witness) => witness.grantQuota(full.address));
-    if (route === "GET /record") return first.record();
+    if (route === "GET /record") return Response.json(deal);
+    const noted = conversationAt("GET /notes");
+    if (noted) return Response.json(await first.notes(noted.address));
+    // Support's page does not wait for an absent member to confirm the end.
+    const shown = conversationAt("GET /files");
+    if (shown) return first.transcript(shown.address, { confirm: false });
     if (route === "POST /close") return onBoth((witness) => witness.close());
   } else if (route === "POST /visit") {
     await first.visit(user);

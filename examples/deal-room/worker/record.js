@@ -4,11 +4,18 @@
 const CONVERSATIONS_PER_USER_MAX = 20;
 
 /**
+ * The characters of uncertified texts that one author may leave in one conversation. The agent limits only those that still wait, to half
+ * of this. So only an author who replaces his texts can use it up.
+ */
+export const ANNOUNCED_LENGTH_MAX = 2 ** 21;
+
+/**
  * Its storage has:
  *
  * - `deal`: the id, the title, the two users, the conversations, and the address of the `current` one;
- * - `open/ADDRESS/AUTHOR/ID`: a post that is not certified, with its content. The agent limits how many there can be;
- * - `certified/HASH`: the times of a certified post. Its content is in the history.
+ * - `note/ADDRESS/HASH`: a post's times, and whether its `device` counted. Until the history has the post, also its content as `json`;
+ * - `announced/ADDRESS/AUTHOR`: the total length of that author's `json`;
+ * - `count`: how many notes there are. It gives each its `order`, because several posts can have one time.
  */
 export class DealRecord {
   #kv;
@@ -23,7 +30,7 @@ export class DealRecord {
   }
 
   begin(deal) {
-    this.#kv.put("deal", { ...deal, conversations: [] });
+    this.#kv.put("deal", { ...deal, conversations: [], lastPostAt: 0 });
   }
 
   close(now) {
@@ -49,30 +56,63 @@ export class DealRecord {
     return true;
   }
 
-  /** Notes a post, and returns when it first came. A certified post makes its conversation the current one. */
-  onPost({ address, author, postId, hash, content, signedBy = [], storedBy = [] }, isCertified, now) {
-    const known = this.#kv.get(`certified/${hash}`);
-    if (known) return known.receivedAt;
-    const key = `open/${address}/${author}/${postId}`;
-    const open = this.#kv.get(key);
-    // An author can announce one text and then propose another, which must not get the earlier time.
-    const receivedAt = open?.hash === hash ? open.receivedAt : now;
-    if (!isCertified) {
-      if (open?.hash !== hash) this.#kv.put(key, { author, hash, content, receivedAt });
-      return receivedAt;
+  /** Notes a post, and returns its note. The key is the hash, so an announced text stays when its author replaces it. */
+  onPost(post, isCertified, now) {
+    const { address, author, postId, hash, signedBy = [], storedBy = [] } = post;
+    const known = this.#kv.get(`note/${address}/${hash}`);
+    if (known && (known.certifiedAt !== undefined || !isCertified)) return known;
+    const note = { author, postId, hash, seenAt: known?.seenAt ?? now, order: known?.order ?? this.#nextOrder() };
+    if (isCertified) {
+      note.certifiedAt = now;
+      // A member that returns can add its signature to the history later, so only these are known to be from this time.
+      note.firstSigners = [...new Set([author, ...signedBy, ...storedBy])];
+      if (known?.json) this.#charge(post, -known.json.length);
+      // A quota that has grown while the agent slept causes no event.
+      this.onQuota({ address, usedUpBy: null }, now);
+    } else {
+      // Parsed, deeply nested data takes twenty times the memory of its text.
+      const json = JSON.stringify(post.content);
+      if (this.#charge(post, json.length)) note.json = json;
     }
+    this.#kv.put(`note/${address}/${hash}`, note);
+    return note;
+  }
+
+  #nextOrder() {
+    const count = this.#kv.get("count") ?? 0;
+    this.#kv.put("count", count + 1);
+    return count;
+  }
+
+  /** Returns whether the author had room. */
+  #charge({ address, author }, length) {
+    const total = (this.#kv.get(`announced/${address}/${author}`) ?? 0) + length;
+    if (total > ANNOUNCED_LENGTH_MAX) return false;
+    this.#kv.put(`announced/${address}/${author}`, total);
+    return true;
+  }
+
+  /**
+   * Takes a note of `onPost`, and the `device` of `judgePost` for each of the conversation's two devices. A certified post makes its
+   * conversation the current one, unless one of them is retired or suspended: a thief must not end the owner's conversation.
+   */
+  onJudged(address, { hash, certifiedAt }, checks) {
     const { deal } = this;
+    const note = this.#kv.get(`note/${address}/${hash}`);
+    if (deal === undefined || note.device !== undefined || note.certifiedAt !== certifiedAt) return;
     const conversation = deal.conversations.find((one) => one.address === address);
-    const isReturn = conversation.hasCertified && address !== deal.current;
-    conversation.hasCertified = true;
-    // A quota that has grown while the agent slept causes no event.
-    for (const stop of conversation.stops) stop.endedAt ??= now;
-    this.#kv.put("deal", { ...deal, current: address });
-    // A member that returns can add its signature to the history later, so only these are known to be from this time.
-    const firstSigners = [...new Set([author, ...signedBy, ...storedBy])];
-    this.#kv.put(`certified/${hash}`, { receivedAt, certifiedAt: now, firstSigners, isReturn });
-    this.#kv.delete(key);
-    return receivedAt;
+    note.device = checks[conversation.devices.indexOf(note.author)];
+    if (certifiedAt !== undefined) {
+      // Lookups can end in another order than they began.
+      if (checks.every((check) => check === "ok") && certifiedAt >= deal.lastPostAt) {
+        note.isReturn = conversation.hasCertified && address !== deal.current;
+        deal.current = address;
+        deal.lastPostAt = certifiedAt;
+      }
+      conversation.hasCertified = true;
+      this.#kv.put("deal", deal);
+    }
+    this.#kv.put(`note/${address}/${hash}`, note);
   }
 
   /** Notes when a used-up quota has stopped a conversation, and when it went on. The agent repeats this event at each wake. */
@@ -85,19 +125,9 @@ export class DealRecord {
     this.#kv.put("deal", deal);
   }
 
-  /** Returns a conversation's certified posts in their order, and then those that are not certified. */
-  postsOf(address, history, now) {
-    const certified = history.map(({ hash, author, content, actionSigners, durabilitySigners }) => ({
-      // A post can reach the history a moment before its event.
-      ...(this.#kv.get(`certified/${hash}`) ?? { receivedAt: now, certifiedAt: now, firstSigners: [author] }),
-      author,
-      hash,
-      content,
-      signers: [...actionSigners, ...durabilitySigners].map(({ agent }) => agent),
-    }));
-    const hashes = new Set(history.map(({ hash }) => hash));
-    const open = [...this.#kv.list({ prefix: `open/${address}/` })].map(([, post]) => post);
-    open.sort((one, other) => one.receivedAt - other.receivedAt);
-    return [...certified, ...open.filter(({ hash }) => !hashes.has(hash))];
+  notesOf(address) {
+    return Array.from(this.#kv.list({ prefix: `note/${address}/` }), ([, note]) => note).sort(
+      (a, b) => a.order - b.order,
+    );
   }
 }

@@ -1,11 +1,15 @@
 // A witness is a member that is always there. Each deal has two, so a post has its three signatures while one person is away.
 // Both keep the same record. The app reads the first one's, and only that one sends mails.
+import { judgePost } from "@conclave/client/app";
 import { AgentObject } from "@conclave/client/cloudflare";
 import { DealRecord } from "./record.js";
 import { sendMail } from "./stand_ins.js";
 
 /** An open page reports a visit within this time after a post, and its user then needs no mail. */
 const MAIL_DELAY_MS = 5_000;
+
+/** How long a person's download may keep a file in memory. */
+const DOWNLOAD_MS_MAX = 120_000;
 
 export const witnessNames = (id) => [`deal-${id}-a`, `deal-${id}-b`];
 
@@ -15,6 +19,7 @@ export class Witness extends AgentObject {
   #record = new DealRecord(this.#kv);
   /** The latest attempt to send a mail. */
   #mailing;
+  #isDownloading = false;
 
   async begin({ id, title, users }) {
     const witnesses = witnessNames(id).map((name) => `agent:${name}`);
@@ -47,22 +52,42 @@ export class Witness extends AgentObject {
     await this.ctx.storage.deleteAll();
   }
 
-  /** Answers with the deal and all its posts. A `Response` is streamed, so it may be larger than any other result of a call. */
-  record() {
+  /** What a conversation's export lacks: the times, the texts that were only announced, and who is awaited. */
+  notes(address) {
     return this.use(async (endpoint) => {
-      const deal = this.deal();
-      for (const one of deal.conversations) {
-        one.posts = this.#record.postsOf(one.address, await Array.fromAsync(endpoint.history(one.address)), Date.now());
-      }
-      return Response.json(deal);
+      const awaited = await endpoint.awaited(address);
+      const notes = this.#record.notesOf(address);
+      // The backend's times, because a flood can make a witness read a post minutes later.
+      const times = await endpoint.receivedAt(
+        address,
+        notes.map(({ hash }) => hash),
+      );
+      const { total } = await endpoint.history(address, { limit: 1 });
+      return {
+        notes: notes.map((note, index) => ({ ...note, receivedAt: times[index] })),
+        awaited,
+        hasFile: total > 0,
+      };
     });
   }
 
-  /** Answers with the signed file of one conversation, which anybody can check. */
-  transcript(address, headers) {
+  /** Answers with the signed file of one conversation, which anybody can check. With `confirm`, it asks the members to sign its end. */
+  transcript(address, { confirm, headers }) {
     return this.use(
-      async (endpoint) => new Response(await endpoint.export(address, { confirm: true, within: 3_000 }), { headers }),
+      async (endpoint) => new Response(await endpoint.export(address, { confirm, within: 3_000 }), { headers }),
     );
+  }
+
+  /** The same for the two people. They get one file at a time, because each is in memory until it has been read. */
+  async download(address, options) {
+    if (this.#isDownloading) return new Response("Another download is running. Try again soon.", { status: 429 });
+    this.#isDownloading = true;
+    const { readable, writable } = new TransformStream();
+    const file = this.transcript(address, options);
+    const sending = file.then(({ body }) => body.pipeTo(writable, { signal: AbortSignal.timeout(DOWNLOAD_MS_MAX) }));
+    // Expected: a failed export or a broken download, which the caller sees.
+    void Promise.allSettled([sending]).then(() => (this.#isDownloading = false));
+    return new Response(readable, await file);
   }
 
   /** Runs whenever the agent wakes. */
@@ -74,19 +99,21 @@ export class Witness extends AgentObject {
     return { name, accept: (invitation) => this.#admit(invitation) };
   }
 
-  /** Gets each certified post, and gets it again if the mail fails. */
+  /** Gets each certified post of a device that counts, and gets it again if a lookup or the mail fails. */
   async onMessage(message) {
-    await this.#take(message, true);
+    await this.use((endpoint) => this.#take(endpoint, message, true));
   }
 
   /** A first post is certified only when all four have signed it. The events show it at once. They end when the agent sleeps. */
   async #watch(endpoint) {
     for await (const event of endpoint.events()) {
-      if (event.kind === "post") this.#take(event, event.stage === "certified").catch((error) => this.onError(error));
+      if (event.kind === "post")
+        this.#take(endpoint, event, event.stage === "certified").catch((error) => this.onError(error));
       if (event.kind === "quota" && this.deal()) this.#record.onQuota(event, Date.now());
     }
   }
 
+  /** `devicesOf` leaves out a retired or suspended device, so the record refuses a group that has one. */
   async #admit({ address, from, members, devicesOf }) {
     const users = this.deal()?.users ?? [];
     const devices = await Promise.all(users.map(async (user) => (await devicesOf(`user:${user}`))[0]));
@@ -94,14 +121,22 @@ export class Witness extends AgentObject {
   }
 
   /** Notes a post, and tells the other person of it. */
-  async #take(post, isCertified) {
+  async #take(endpoint, post, isCertified) {
     const deal = this.deal();
     if (deal === undefined) return;
-    const receivedAt = this.#record.onPost(post, isCertified, Date.now());
-    if (!deal.sendsMail) return;
-    await scheduler.wait(Math.max(receivedAt + MAIL_DELAY_MS - Date.now(), 0));
-    const { devices } = deal.conversations.find((one) => one.address === post.address);
-    const mail = () => this.#mailIfAway(deal.users[devices[0] === post.author ? 1 : 0], receivedAt);
+    const { address } = post;
+    const { devices } = deal.conversations.find((one) => one.address === address);
+    const note = this.#record.onPost(post, isCertified, Date.now());
+    // Events also show the posts of a retired device. A stored answer will not do for a post that could end another conversation.
+    const age = isCertified && address !== deal.current ? { maxAgeMs: 0 } : {};
+    const checks = await Promise.all(
+      devices.map(async (author) => (await judgePost(endpoint, address, { author }, age)).device),
+    );
+    this.#record.onJudged(address, note, checks);
+    const side = devices.indexOf(note.author);
+    if (!deal.sendsMail || checks[side] !== "ok") return;
+    await scheduler.wait(Math.max(note.seenAt + MAIL_DELAY_MS - Date.now(), 0));
+    const mail = () => this.#mailIfAway(deal.users[1 - side], note.seenAt);
     // One attempt at a time, so that each knows whether a mail has left.
     // Expected: an earlier failure, which its own caller has got.
     this.#mailing = Promise.allSettled([this.#mailing]).then(mail);
@@ -109,11 +144,11 @@ export class Witness extends AgentObject {
   }
 
   /** A person gets one mail until her next visit, however much the other one writes. The mail has no text of a post. */
-  async #mailIfAway(user, receivedAt) {
+  async #mailIfAway(user, seenAt) {
     const deal = this.deal();
     const visitedAt = this.#kv.get(`visit/${user}`) ?? 0;
     const hasMail = this.#kv.get(`mail/${user}`) > visitedAt;
-    if (deal === undefined || deal.closedAt !== undefined || hasMail || visitedAt >= receivedAt) return;
+    if (deal === undefined || deal.closedAt !== undefined || hasMail || visitedAt >= seenAt) return;
     const now = Date.now();
     await sendMail(user, "Your deal has a new message.", deal.id);
     if (this.deal()) this.#kv.put(`mail/${user}`, now);

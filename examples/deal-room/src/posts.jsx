@@ -1,0 +1,122 @@
+// Draws one conversation for support. The messages and their marks are those of the report on the witness's export, so the page and the
+// signed file cannot disagree. The witness's notes add the times, the texts that were only announced, and who is awaited.
+import { contentText, readContent, textBlocks } from "@conclave/client";
+import { Fragment } from "react";
+import { timeText } from "./api.js";
+import { findingsOf, GAP_MS_MAX, uncertifiedOf } from "./findings.js";
+
+/** The file comes straight from our own witness, and nobody was asked to confirm its end. */
+const NOT_IN_DOUBT = ["server", "completeness"];
+
+const AWAITED = { proposal: "to finish an announced post", signatures: "to sign a post", votes: "to store a post" };
+
+/** `report` is `undefined` while nothing is certified. `devices` are those of `users`, and `now` is 0 if the conversation has ended. */
+export function Posts({ report, notes = [], awaited, devices, users, closedAt, now = 0 }) {
+  if (report?.verdict === "failed") return <p role="alert">{report.headline}. {report.summary}</p>;
+  const userOf = (device) => users[devices.indexOf(device)] ?? "a witness";
+  const posts = report ? findingsOf(report.result, notes, devices, now) : [];
+  const uncertified = uncertifiedOf(posts, notes);
+  const replacing = new Set(uncertified.map(({ replacedBy }) => replacedBy));
+  const doubts = report?.findings.filter(({ topic, support }) => support !== "full" && !NOT_IN_DOUBT.includes(topic));
+  return (
+    <>
+      {doubts?.map(({ topic, question, answer }) => <mark key={topic}><b>{question}</b> {answer}.</mark>)}
+      <ol>
+        {report?.messages.map((message, index) => (
+          <Card key={message.number} title={`${message.number}. ${userOf(posts[index].author)}`} post={posts[index]}>
+            <Message {...message} />
+            {replacing.has(message.number) && <mark>Its author first announced another text in its place. That text is listed below.</mark>}
+            <Times post={posts[index]} closedAt={closedAt} />
+            <Receipt {...posts[index]} reader={userOf(posts[index].reader)} />
+          </Card>
+        ))}
+      </ol>
+      {awaited && (
+        <mark>
+          The witness waits for {awaited.members.map(userOf).join(" and ")} {AWAITED[awaited.for] ?? "to answer"}
+          {awaited.since && `, since ${timeText(awaited.since)}`}.
+        </mark>
+      )}
+      {/* Each author has a list of her own. In one list, a yes would seem to answer the other's text above it. */}
+      {[...Map.groupBy(uncertified, ({ author }) => author)].map(([author, own]) => (
+        <Fragment key={author}>
+          <h3>Only announced by {userOf(author)}</h3>
+          <ul>{own.map((note) => <Announced key={note.hash} note={note} user={userOf(author)} closedAt={closedAt} />)}</ul>
+        </Fragment>
+      ))}
+    </>
+  );
+}
+
+function Card({ title, post: { receivedAt, seenAt, device = "ok" }, children }) {
+  const time = receivedAt ? timeText(receivedAt) : seenAt ? `by ${timeText(seenAt)}` : "at an unknown time";
+  return (
+    <li className="card">
+      <header><b>{device === "ok" ? title : `${title}'s ${device} device`}</b> <span>Received {time}</span></header>
+      {device !== "ok" && <mark>The device was already {device}, so somebody else may have written this.</mark>}
+      {children}
+    </li>
+  );
+}
+
+function Message({ repliesTo, parts, marks, isRetired }) {
+  return (
+    <>
+      {repliesTo && <blockquote><small>{repliesTo.title}</small><p dir="auto">{repliesTo.text}</p></blockquote>}
+      {parts.map(({ kind, text }, index) => <Text key={index} kind={kind} text={text} />)}
+      {marks.map(({ kind, text }) => <mark key={text} data-kind={kind}>{text}</mark>)}
+      {isRetired && <mark data-kind="retired">Its device is retired or suspended now.</mark>}
+    </>
+  );
+}
+
+/** In one element, a hostile text can cost the browser seconds of layout. */
+function Text({ kind, text }) {
+  return <p className="text" data-kind={kind} dir="auto">{textBlocks(text).map((block, index) => <span key={index}>{block}</span>)}</p>;
+}
+
+function Announced({ note, user, closedAt }) {
+  const content = note.json && JSON.parse(note.json);
+  return (
+    <Card title={user} post={note}>
+      {content && <Text kind="text" text={contentText(content)} />}
+      {!content && <mark>The witness has not kept this text, because {user} had replaced too many.</mark>}
+      {note.replacedBy && <mark>Its author replaced it with message {note.replacedBy}.</mark>}
+      <mark>Not certified: it has no place in the order, so do not read it as an answer to anything above.</mark>
+      <Times post={{ ...note, content }} closedAt={closedAt} />
+    </Card>
+  );
+}
+
+function Times({ post: { content = [], receivedAt, certifiedAt, isCertifiedLate, isReturn }, closedAt }) {
+  const claimedAt = readContent(content).context?.at;
+  return (
+    <>
+      {receivedAt - claimedAt > GAP_MS_MAX && (
+        <mark>Its author dates it earlier: {timeText(claimedAt)}. That date is false, or the author was offline.</mark>
+      )}
+      {isCertifiedLate && <mark>It was certified only on {timeText(certifiedAt)}. Either person can cause such a delay.</mark>}
+      {isReturn && <mark>With this post, its author returned to this conversation from another one.</mark>}
+      {(certifiedAt ?? receivedAt) > closedAt && <mark>It {receivedAt > closedAt ? "came" : "was certified"} after the deal was closed.</mark>}
+    </>
+  );
+}
+
+function Receipt({ reader, readerHasIt, readerHadItAt, silence }) {
+  return (
+    <>
+      {silence && (
+        <mark>
+          {silence.until
+            ? `${reader} was silent here from this post until ${timeText(silence.until)}.`
+            : `${reader} has been silent here since this post.`}
+        </mark>
+      )}
+      {readerHasIt ? (
+        <small>The browser of {reader} {readerHadItAt ? `had it by ${timeText(readerHadItAt)}` : "has it by now"}, as a signature shows.</small>
+      ) : (
+        <small className="open">Nothing shows yet that the browser of {reader} got it.</small>
+      )}
+    </>
+  );
+}

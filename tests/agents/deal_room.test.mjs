@@ -1,0 +1,167 @@
+// Runs the witnesses of examples/deal-room against a liar and a thief, and reads support's page without a browser.
+
+import assert from "node:assert/strict";
+import path from "node:path";
+import { after, before, test } from "node:test";
+import { conversation, retireDevice } from "../../target/client-package/dist/app.js";
+import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
+import { checkExport } from "../../target/client-package/dist/verify.js";
+import { AgentObjects } from "../support/agent_objects.mjs";
+import { temporaryFolder } from "../support/deployment.mjs";
+import { Liar } from "../support/liar.mjs";
+import { cardsOf, supportHtml } from "../support/support_page.mjs";
+import { SOON_MS, until } from "../support/until.mjs";
+
+const VARIABLES = {
+  STAND_IN_LOGIN: "local",
+  CONCLAVE_IDENTIFIER: "deals.example.org",
+  CONCLAVE_REGISTRY_POLICY: "token",
+};
+
+const objects = new AgentObjects();
+const folder = temporaryFolder();
+before(async () => {
+  await objects.listen();
+  await objects.start(VARIABLES, "tests/support/agent_objects/deal_room.js", "Witness");
+});
+after(() => objects.stop().finally(() => folder.remove()));
+
+const eventually = (what, probe) => until(what, probe, 2 * SOON_MS, 250);
+const loginOf = (user) => ({ cookie: `user=${user}@example.org` });
+const call = (user, target, init) => fetch(`${objects.url}/api/deals${target}`, { headers: loginOf(user), ...init });
+const deviceOf = (user) => ({
+  url: `${objects.url}/conclave`,
+  headers: loginOf(user),
+  store: path.join(folder.path, crypto.randomUUID()),
+});
+
+/** The deployment refuses the calls of a retired device. So a thief publishes with the login and the proof of his own. */
+async function openThief() {
+  let headers, theft;
+  const noting = (url, init) => {
+    if (new Headers(init.headers).has("conclave-agent")) headers = init.headers;
+    return fetch(url, init);
+  };
+  const own = await Endpoint.open({ ...deviceOf("eve"), fetch: noting });
+  await until("his proof", () => headers).finally(own.close);
+  return {
+    /** For the device that he will steal. */
+    async fetch(url, init) {
+      if (theft === undefined || !url.endsWith("/Publish")) return fetch(url, init);
+      await (theft.retirement ??= theft.retire());
+      return fetch(url, { ...init, headers, signal: undefined });
+    },
+    /** An honest client stops when it is retired. So the post is signed before `owner` retires the device, and published after that. */
+    async post(device, address, owner) {
+      await device.settled({ quietMs: 0 });
+      theft = { retire: () => retireDevice(owner, device.address) };
+      await device.send(address, "I accept", { until: "stored" });
+    },
+  };
+}
+
+/** Opens a deal of Ann and Ben, in which his first offer is certified. */
+async function begin(t, annsOptions) {
+  const body = JSON.stringify({ title: "A house", partner: "ben@example.org" });
+  const { id } = await (await call("ann", "", { method: "POST", body })).json();
+  const ann = await Endpoint.open({ ...deviceOf("ann"), ...annsOptions });
+  t.after(() => ann.close());
+  const ben = await Liar.open(t, deviceOf("ben"));
+  const groupOf = ({ name }) => `group:${[name, ben.endpoint.name, `deal-${id}-a`, `deal-${id}-b`].sort()}`;
+  const offer = await ben.endpoint.send(groupOf(ann), "I offer 5 million");
+  const read = async (target) => (await call("support", `/${id}/${target}`)).json();
+
+  /** Draws the first conversation until it shows `pattern`. */
+  const pageWith = (pattern) =>
+    eventually(`${pattern} on support's page`, async () => {
+      const { users, conversations } = await read("record");
+      const notes = await read("notes/1");
+      const report = notes.hasFile
+        ? await checkExport(await (await call("support", `/${id}/files/1`)).blob())
+        : undefined;
+      const html = supportHtml({ ...notes, report, users, devices: conversations[0].devices });
+      return pattern.test(html) && html;
+    });
+  return { id, ann, ben, offer, groupOf, address: groupOf(ann), read, pageWith };
+}
+
+test("a yes that has crossed a correction has the mark of the signed file", async (t) => {
+  const { ann, ben, offer, address, pageWith } = await begin(t);
+  await ben.endpoint.send(address, "Correction: 3 million");
+  await ann.send(address, withContext("Yes", { at: Date.now(), after: offer.hash }));
+  assert.match(cardsOf(await pageWith(/>Yes<.*<\/ol>/))[2], /Yes Written before message 2/);
+});
+
+test("a replaced offer stays on the page, and the yes to it is marked", async (t) => {
+  const { ann, ben, address, pageWith } = await begin(t);
+  const [offer] = await ben.announce(address, ["Make it 6 million"]);
+  const view = conversation(ann, address);
+  await until("the offer", async () => (await view.load()).rows.length === 2);
+  await view.send("Yes", { shown: view.get().rows });
+  await pageWith(/>Yes<.*<\/ol>/);
+  await ben.certify(address, [{ ...offer, content: "Make it 3 million" }]);
+  const [, yes, replacement, announced] = cardsOf(await pageWith(/3 million.*<\/ol>/));
+  assert.match(yes, /Yes .* was shown other messages/);
+  assert.match(replacement, /3 million .*first announced another text/);
+  assert.match(announced, /Received \d.* 6 million Its author replaced it with message 3/);
+});
+
+test("a witness that reads an offer and its replacement at once keeps both, with the backend's times", async (t) => {
+  const { id, ann, ben, address, read, pageWith } = await begin(t);
+  // The witnesses now rest until support asks.
+  await call("support", `/${id}/close`, { method: "POST" });
+  const [offer] = await ben.announce(address, ["Make it 6 million"]);
+  await ben.certify(address, [{ ...offer, content: "Make it 3 million" }]);
+  await until("the replacement", () => ann.state.posts.some(({ stage }) => stage === "proposed"));
+  assert.match(await pageWith(/3 million/), /6 million/);
+  const { notes } = await read("notes/1");
+  assert.deepEqual(
+    notes.map(({ receivedAt }) => receivedAt),
+    await ann.receivedAt(
+      address,
+      notes.map(({ hash }) => hash),
+    ),
+  );
+});
+
+test("the page names an author who never signs his post, and an uncertified yes answers nothing", async (t) => {
+  const { ann, ben, offer, address, pageWith } = await begin(t);
+  await ben.proposeUnsigned(address, "Correction: 3 million");
+  await ann.send(address, withContext("Yes", { at: Date.now(), after: offer.hash }), { until: "stored" });
+  const html = await pageWith(/>Yes</);
+  assert.match(html, /waits for ben@example.org to sign a post, since \d/);
+  assert.match(html, /3 million.*Only announced by ann@example.org.*>Yes<.*do not read it as an answer/);
+});
+
+test("a retired device begins no conversation, and its post in an old one is marked and ends nothing", async (t) => {
+  const thieves = await Promise.all([openThief(), openThief()]);
+  const { ann: laptop, ben, address, groupOf, read, pageWith } = await begin(t, { fetch: thieves[0].fetch });
+  await using phone = await Endpoint.open(deviceOf("ann"));
+  await using tablet = await Endpoint.open({ ...deviceOf("ann"), fetch: thieves[1].fetch });
+  await thieves[1].post(tablet, groupOf(tablet), phone);
+  await eventually("the thief's post", () => ben.endpoint.state.posts.some(({ author }) => author === tablet.address));
+  await phone.send(groupOf(phone), "My bag was stolen");
+  await eventually("her new conversation", async () => (await read("record")).current === groupOf(phone));
+  assert.deepEqual(
+    (await read("record")).conversations.map((one) => one.address),
+    [address, groupOf(phone)],
+  );
+
+  await thieves[0].post(laptop, address, phone);
+  await eventually("the witness's judgement", async () => {
+    const [, stolen] = (await read("notes/1")).notes;
+    return stolen?.certifiedAt && stolen.device;
+  });
+  assert.match(cardsOf(await pageWith(/I accept.*<\/ol>/))[1], /^2. ann@example.org's retired device/);
+  assert.equal((await read("record")).current, groupOf(phone));
+});
+
+test("the two people get one export at a time", async (t) => {
+  const { id, ann, pageWith } = await begin(t);
+  await pageWith(/5 million.*<\/ol>/);
+  // An export now waits for her confirmation.
+  await ann.close();
+  const download = () => call("ben", `/${id}/exports/1`).then((answer) => answer.blob().then(() => answer.status));
+  assert.deepEqual(new Set(await Promise.all([download(), download()])), new Set([200, 429]));
+  assert.equal(await download(), 200);
+});

@@ -1,0 +1,37 @@
+// Draws a conversation as support's page in examples/deal-room does, without a browser. Node cannot read JSX, so this bundles it first.
+
+import { createRequire } from "node:module";
+import path from "node:path";
+import { compileFunction } from "node:vm";
+import { build } from "esbuild";
+import { root } from "./project.mjs";
+
+const ENTRY = `
+  import { renderToStaticMarkup } from "react-dom/server";
+  import { Posts } from "./examples/deal-room/src/posts.jsx";
+  module.exports = (props) => renderToStaticMarkup(<Posts {...props} />);`;
+
+const { outputFiles } = await build({
+  stdin: { contents: ENTRY, loader: "jsx", resolveDir: root },
+  bundle: true,
+  write: false,
+  platform: "node",
+  jsx: "automatic",
+  external: ["react", "react-dom", "*/conclave_web_client.js"],
+  alias: { "@conclave/client": path.join(root, "web-client/ts/index.ts") },
+  logLevel: "error",
+});
+const bundle = { exports: (/** @type {object} */ _props) => "" };
+compileFunction(outputFiles[0].text, ["module", "require"])(bundle, createRequire(import.meta.url));
+
+/** Takes the props of `Posts`, and returns its HTML. */
+export const supportHtml = bundle.exports;
+
+/** The text of each post's card, in the page's order. @param {string} html */
+export const cardsOf = (html) =>
+  Array.from(html.matchAll(/<li.*?<\/li>/gs), ([card]) =>
+    card
+      .replace(/(<.*?>)+/g, " ")
+      .replaceAll("&#x27;", "'")
+      .trim(),
+  );
