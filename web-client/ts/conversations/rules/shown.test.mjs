@@ -12,7 +12,9 @@ import { reportMessages } from "../../evidence/messages.ts";
 import { withContext } from "../../rules/content/context.ts";
 import { scaled } from "../../../../tests/support/scale.mjs";
 
-const [ANN, BEN, CEM] = ["agent:ann", "agent:ben", "agent:cem"];
+const ANN = "agent:ann";
+const BEN = "agent:ben";
+const CEM = "agent:cem";
 const FACTS = {
   viewer: { address: ANN },
   members: [],

@@ -78,7 +78,8 @@ export class Transcript {
 
 /** Counts the numbers below `limit`, by binary search. */
 function lowerBound(sorted: readonly number[], limit: number): number {
-  let [low, high] = [0, sorted.length];
+  let low = 0;
+  let high = sorted.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if ((sorted[middle] ?? limit) < limit) low = middle + 1;
