@@ -100,8 +100,10 @@ function postView(
         `File ${number}: ${text}`,
       ),
     ),
-    ...marks.map(({ text }) => element("p", { class: "warning", "data-testid": "mark" }, text)),
-    isRetired ? element("p", { class: "warning", "data-testid": "retired" }, RETIRED) : null,
+    ...marks.map(({ kind, text }) =>
+      element("p", { class: "warning", "data-testid": "mark", "data-kind": kind }, text),
+    ),
+    isRetired ? element("p", { class: "warning", "data-testid": "retired", "data-kind": "retired" }, RETIRED) : null,
     element("p", { class: "signers quiet" }, [written, signers].filter(Boolean).join(" ")),
   );
 }

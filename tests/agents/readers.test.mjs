@@ -1,0 +1,249 @@
+// Every reader must show the same of one post. These tests add posts to one real history, and give it to all readers after each.
+// The pages are drawn in happy-dom. Add a new reader to `PAGES`.
+
+import assert from "node:assert/strict";
+import path from "node:path";
+import { after, before, test } from "node:test";
+import { build } from "esbuild";
+import { Window } from "happy-dom";
+import { createElement } from "react";
+import { createRoot } from "react-dom/client";
+import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
+import { conversation, listDevices, retireDevice } from "../../target/client-package/dist/app.js";
+import { Chat, ConclaveProvider, ConversationList } from "../../target/client-package/dist/react.js";
+import { checkExport, reportText } from "../../target/client-package/dist/verify.js";
+import { DELAYED, Deployment, temporaryFolder } from "../support/deployment.mjs";
+import { root } from "../support/project.mjs";
+import { supportHtml } from "../support/support_page.mjs";
+import { until } from "../support/until.mjs";
+import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
+
+const UNKNOWN_HASH = `pit_${"A".repeat(43)}`;
+const offerOf = (price, sentences = 3) =>
+  `${"On the terms that we have discussed. ".repeat(sentences)}I offer ${price}`;
+
+const folder = temporaryFolder();
+let deployment, ann, ben, postsView, postItem;
+
+/** Imports a page's module, which names the client by its package. */
+async function importBundled(file) {
+  const outfile = path.join(folder.path, `${path.basename(file)}.mjs`);
+  const dist = path.join(root, "target/client-package/dist");
+  const alias = { "@conclave/client": `${dist}/node.js`, "@conclave/client/verify": `${dist}/verify.js` };
+  await build({
+    entryPoints: [path.join(root, file)],
+    bundle: true,
+    format: "esm",
+    alias,
+    external: [`${dist}/*`],
+    outfile,
+  });
+  return import(outfile);
+}
+
+async function bensDevice(name) {
+  const store = path.join(folder.path, `${name}.db`);
+  return Endpoint.open({ url: deployment.url, store, credential: await loginOf("ben") });
+}
+
+before(async () => {
+  const variables = { ...WITH_USERS, CONCLAVE_FILES_ENABLED: "true" };
+  deployment = await Deployment.start({ ...DELAYED, shards: 1, variables });
+  const { url } = deployment;
+  ann = await Endpoint.open({ url, name: "ann", newDevices: "ask", store: ":memory:", credential: PROGRAM_KEY });
+  ben = await bensDevice("laptop");
+  const window = new Window();
+  Object.assign(globalThis, { window, document: window.document, innerWidth: 0, innerHeight: 0 });
+  ({ postsView } = await importBundled("www/verify/posts.ts"));
+  ({ postItem } = await importBundled("apps/cli/init/templates/plain/src/post.js"));
+});
+after(async () => {
+  await Promise.all([ann?.close(), ben?.close()]);
+  await deployment?.stop();
+  folder.remove();
+});
+
+/** Renders a component for Ann, and returns a copy of the element that `find` finds. */
+async function rendered(component, props, find) {
+  const page = document.createElement("div");
+  const app = createRoot(page);
+  app.render(createElement(ConclaveProvider, { endpoint: ann }, createElement(component, props)));
+  return until(component.name, () => find(page)?.cloneNode(true)).finally(() => app.unmount());
+}
+
+/** Each page draws the last post. The selectors find its pieces. */
+const PAGES = {
+  "the chat": {
+    draw: ({ messages }) =>
+      rendered(
+        Chat,
+        { address: ben.address },
+        (page) => page.querySelectorAll("[data-status=certified]")[messages.length - 1],
+      ),
+    parts: { text: "[data-kind=text]", data: "[data-kind=data]", file: ".conclave-attachment bdi" },
+    quotation: "blockquote",
+    marks: ["[data-mark]", "data-mark"],
+  },
+  "the plain starter": {
+    draw: async () => postItem((await conversation(ann, ben.address).load()).rows.at(-1)),
+    parts: { text: ".text", data: ".data", file: ".file" },
+    quotation: "blockquote",
+    marks: ["mark", "class"],
+  },
+  "the page that checks a file": {
+    draw: (report) => postsView(report)[0].querySelector("li:last-child"),
+    parts: { text: ".text", data: "pre", file: ".file" },
+    quotation: ".replied",
+    marks: [".warning[data-kind]", "data-kind"],
+  },
+  "support's page": {
+    async draw(report) {
+      const html = await supportHtml({ report, devices: [ann.address, ben.address], users: ["ann", "ben"] });
+      return Object.assign(document.createElement("div"), { innerHTML: html }).querySelector("ol > li:last-child");
+    },
+    parts: { text: "[data-kind=text]", data: "[data-kind=data]", file: "[data-kind=file]" },
+    quotation: "blockquote",
+    marks: ["mark[data-kind]", "data-kind"],
+  },
+};
+
+/** Of the sentence for a file, only the name counts. */
+const wordsOf = (text) => /^Attaches .* named "(.*)"$/.exec(text)?.[1] ?? text;
+
+function assertQuotes(shown, { number, author, text, isShortened = false }) {
+  assert.match(shown, new RegExp(`In reply to (#|message )${number}\\b[, "a-z]*${author}`));
+  assert.ok(shown.includes(text), shown);
+  assert.equal(/shortened/i.test(shown), isShortened);
+}
+
+function assertPage(page, post, { parts, quotation, marks }) {
+  const kindOf = (part) => Object.keys(page.parts).find((kind) => part.matches(page.parts[kind]));
+  const drawn = [...post.querySelectorAll(Object.values(page.parts).join())];
+  assert.deepEqual(
+    drawn.map((part) => ({ [kindOf(part)]: wordsOf(part.textContent) })),
+    parts,
+  );
+  const quoted = post.querySelector(page.quotation)?.textContent;
+  if (quotation) assertQuotes(quoted, quotation);
+  else assert.equal(quoted, undefined);
+  const [selector, attribute] = page.marks;
+  assert.deepEqual(
+    Array.from(post.querySelectorAll(selector), (mark) => mark.textContent && mark.getAttribute(attribute)),
+    marks,
+  );
+}
+
+/** A terminal shows only marked posts. */
+function assertTerminal(report, { parts, quotation, marks }) {
+  const message = report.messages.at(-1);
+  const blocks = reportText({ ...report, messages: [message] }).split("\n\n");
+  const block = blocks.find((one) => one.startsWith(`Message ${message.number}, from`));
+  if (marks.length === 0) return assert.equal(block, undefined);
+  const lines = block.split("\n  ").slice(1, -1);
+  assert.deepEqual(
+    lines.splice(0, parts.length).map((line) => wordsOf(line.slice(2))),
+    parts.flatMap(Object.values),
+  );
+  if (quotation) assertQuotes(lines.splice(0, 2).join(), quotation);
+  if (marks.includes("retired")) assert.match(lines.pop() ?? "", /retired/);
+  assert.deepEqual(
+    lines,
+    message.marks.map(({ text }) => text),
+  );
+}
+
+/** A line shows only a post's start, or else its first file, and its author's state. */
+async function assertList({ parts, marks }) {
+  const start = parts.flatMap(({ text, data }) => text ?? data ?? []).join("\n") || parts[0].file;
+  const line = await rendered(ConversationList, {}, (page) => {
+    const last = page.querySelector(`[data-address="${ben.address}"] .conclave-last`);
+    return last?.querySelector("bdi:last-child")?.textContent === start ? last : undefined;
+  });
+  assert.equal(/retired/i.test(line.textContent), marks.includes("retired"));
+}
+
+async function assertAllShow(t, expected) {
+  const report = await checkExport(await ann.export(ben.address), { key: await ann.registryKey() });
+  for (const [name, page] of Object.entries(PAGES))
+    await t.test(name, async () => assertPage(page, await page.draw(report), expected));
+  await t.test("the terminal", () => assertTerminal(report, expected));
+  await t.test("the list", () => assertList(expected));
+}
+
+/** By default, the author has seen every post. Resolves when both members have this one. */
+async function say(author, content, context = {}) {
+  const other = author === ann ? ben : ann;
+  const { entries, total } = await author.history(other.address);
+  const seen = entries.findLast((entry) => entry.author === other.address)?.hash ?? null;
+  const post = context === null ? content : withContext(content, { at: author.now(), after: seen, ...context });
+  const { hash } = await author.send(other.address, post);
+  await until("the post", async () => (await other.history(author.address)).total > total);
+  return { hash, number: total + 1 };
+}
+
+test("a reply to one of two offers that begin alike names it, and quotes its price", async (t) => {
+  const { hash, number } = await say(ann, offerOf("3 million"));
+  await say(ann, offerOf("5 million"));
+  await say(ben, "Agreed", { replyTo: hash });
+  const quotation = { number, author: "(ann|You)", text: offerOf("3 million") };
+  await assertAllShow(t, { parts: [{ text: "Agreed" }], quotation, marks: [] });
+});
+
+test("a quotation says that it is shortened, and a crossing is marked", async (t) => {
+  const offer = offerOf("4 million", 12);
+  const { hash, number } = await say(ben, offer);
+  await say(ben, "Correction: 2 million");
+  await say(ann, "Yes", { after: hash, replyTo: hash });
+  const quotation = { number, author: `(ben|${ben.name})`, text: `${offer.slice(0, 400)}…`, isShortened: true };
+  await assertAllShow(t, { parts: [{ text: "Yes" }], quotation, marks: ["crossed"] });
+});
+
+test("parts keep their order and their kinds, and hidden characters are marked", async (t) => {
+  const file = await ben.attach(new File(["%PDF"], "terms.pdf"));
+  await say(ben, [{ type: "text", text: '{"pay":1}' }, file, { type: "data", value: { pay: "\u200b2" } }]);
+  const parts = [{ text: '{"pay":1}' }, { file: "terms.pdf" }, { data: '{"pay":"⟨U+200B⟩2"}' }];
+  await assertAllShow(t, { parts, marks: ["disguise"] });
+});
+
+test("a file has the name under which it is saved", async (t) => {
+  const file = await ben.attach(new File(["MZ"], "terms.pdf"));
+  await say(ben, [{ ...file, value: { ...file.value, name: "terms.exe." } }]);
+  await assertAllShow(t, { parts: [{ file: "terms.exe" }], marks: ["disguise"] });
+});
+
+const falseDigest = (count) => ({ announced: { posts: { [ben.address]: count }, digest: "0".repeat(64) } });
+
+for (const [kind, contextAfter] of Object.entries({
+  "other-posts": (hash) => ({ after: hash, ...falseDigest(1) }),
+  missing: (hash) => ({ after: hash, ...falseDigest(2) }),
+  unchecked: (hash) => ({ after: hash, ...falseDigest(2_000) }),
+  "stray-reply": () => ({ replyTo: UNKNOWN_HASH }),
+  "no-context": () => null,
+}))
+  test(`a yes has the mark ${kind}`, async (t) => {
+    const { hash } = await say(ben, "Are you there?");
+    await say(ben, "Do you accept?");
+    await say(ann, "Yes", contextAfter(hash));
+    await assertAllShow(t, { parts: [{ text: "Yes" }], marks: [kind] });
+  });
+
+test("the chat draws a line in place of a hidden post, and warns before she writes below it", async () => {
+  await listDevices(ann, ben.user);
+  await using phone = await bensDevice("phone");
+  await phone.send(ann.address, "From a device that she has not accepted");
+  await ann.send(phone.address, "Who is there?");
+  const chat = await rendered(
+    Chat,
+    { address: phone.address },
+    (page) => page.querySelector("[data-kind=belowGap]") && page,
+  );
+  assert.match(chat.querySelector(".conclave-gap + .conclave-post").textContent, /Who is there/);
+});
+
+// This ends the conversation.
+test("a post of a retired device says so", async (t) => {
+  await say(ben, "Pay to my new account", { replyTo: UNKNOWN_HASH });
+  await retireDevice(ben);
+  await listDevices(ann, ben.user, { maxAgeMs: 0 });
+  await assertAllShow(t, { parts: [{ text: "Pay to my new account" }], marks: ["stray-reply", "retired"] });
+});
