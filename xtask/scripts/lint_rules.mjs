@@ -1,6 +1,7 @@
 // The project's own rules for oxlint, which has none like them. `.oxlintrc.json` says where each one applies.
 
 import { noPackedDeclaration } from "./no_packed_declaration.mjs";
+import { noRawContent } from "./no_raw_content.mjs";
 import { noSilentCatch } from "./no_silent_catch.mjs";
 import { noUncheckedTime } from "./no_unchecked_time.mjs";
 
@@ -8,6 +9,7 @@ export default {
   meta: { name: "conclave" },
   rules: {
     "no-packed-declaration": noPackedDeclaration,
+    "no-raw-content": noRawContent,
     "no-silent-catch": noSilentCatch,
     "no-unchecked-time": noUncheckedTime,
   },

@@ -50,10 +50,12 @@ const DROPPED = [
 function assertRefuses(
   /** @type {string} */ rule,
   /** @type {{ accepted: string[], refused: string[] }} */ { accepted, refused },
+  extension = "ts",
 ) {
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), "conclave-lint-"));
   const snippets = [...accepted, ...refused];
-  for (const [index, snippet] of snippets.entries()) fs.writeFileSync(path.join(folder, `${index}.ts`), snippet);
+  for (const [index, snippet] of snippets.entries())
+    fs.writeFileSync(path.join(folder, `${index}.${extension}`), snippet);
 
   const command = ["node_modules/oxlint/bin/oxlint", "--config", ".oxlintrc.json", "--format", "json", folder];
   const { stdout } = spawnSync(process.execPath, command, { cwd: ROOT, encoding: "utf8" });
@@ -109,4 +111,16 @@ test("the lint refuses an endpoint's estimate of the time, unless a comment give
       "// Estimate:\nsign(endpoint.now());",
     ],
   });
+});
+
+test("the lint refuses a component that reads a post's content or context itself", () => {
+  const accepted = ["draw(row.parts, row.quotation);", "send(content, { replyTo: row });"];
+  const refused = [
+    "draw(row.content);",
+    "draw(row['replyTo']);",
+    "rows.map(({ content }) => draw(content));",
+    "draw(contentText(parts));",
+    "draw(client.readContent(parts).context);",
+  ];
+  assertRefuses("no-raw-content", { accepted, refused }, "tsx");
 });

@@ -75,6 +75,7 @@ function Text({ kind, text }) {
   return <p className="text" data-kind={kind} dir="auto">{textBlocks(text).map((block, index) => <span key={index}>{block}</span>)}</p>;
 }
 
+// oxlint-disable conclave/no-raw-content -- No report has an announced text, or an author's date as a number.
 function Announced({ note, user, closedAt }) {
   const content = note.json && JSON.parse(note.json);
   return (
@@ -101,6 +102,7 @@ function Times({ post: { content = [], receivedAt, certifiedAt, isCertifiedLate,
     </>
   );
 }
+// oxlint-enable conclave/no-raw-content
 
 function Receipt({ reader, readerHasIt, readerHadItAt, silence }) {
   return (
