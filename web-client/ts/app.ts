@@ -35,5 +35,6 @@ export type { Device } from "./rules/users/device_list.js";
 export type { DeviceCheck, JudgedPost, Judgement } from "./users/rules/judgement.js";
 export type { ShownPart } from "./rules/content/text.js";
 export { withDisplay } from "./rules/display/history.js";
-export type { Disguise, PostDisplay, PostMark, Quotation } from "./rules/display/types.js";
+export type { Disguise } from "./rules/content/disguised_text.js";
+export type { PostDisplay, PostMark, Quotation } from "./rules/display/types.js";
 export type { PostExcerpt } from "./rules/display/excerpt.js";

@@ -1,6 +1,7 @@
 /** An app must be able to translate its chat. So every word that `<Chat>` and `<ConversationList>` write is here, with its English default. */
 import { isAgent } from "../../rules/addresses.js";
-import type { Disguise, PostMark } from "../../rules/display/types.js";
+import type { Disguise } from "../../rules/content/disguised_text.js";
+import type { PostMark } from "../../rules/display/types.js";
 import type { Party } from "../../rules/types.js";
 import { ConclaveError, type ErrorCode } from "../../rules/errors.js";
 import { describeError } from "../../rules/util/foreign_error.js";

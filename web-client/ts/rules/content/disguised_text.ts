@@ -8,11 +8,9 @@ import { beginsRightToLeft, RIGHT_TO_LEFT } from "./direction.js";
 import { respelt, safeFileName } from "./file_name.js";
 import { TextMarker } from "./hidden.js";
 
-/**
- * A kind of misleading text.
- * @inline
- */
-export type TextDisguise = "hidden-text" | "file-name" | "look-alike" | "swapped-numbers";
+/** A way in which a person can read a post differently from a program. */
+export type Disguise =
+  "hidden-text" | "file-name" | "look-alike" | "swapped-numbers" | "wide-gap" | "foreign-part" | "false-file";
 
 /** A name that puts blanks before its real ending, or a document's ending before a program's. */
 const FALSE_ENDING =
@@ -65,13 +63,13 @@ export function disguisesIn(
   value: unknown,
   files: readonly { readonly name: string }[] = [],
   marker = new TextMarker(),
-): TextDisguise[] {
+): Disguise[] {
   const keys = new Set<string>();
   const others = new Set<string>();
   collectStrings(value, keys, others);
   const strings = [...keys, ...others];
   const lines = [...strings, ...files.map(({ name }) => name)].join("\n");
-  const found: (TextDisguise | false)[] = [
+  const found: (Disguise | false)[] = [
     strings.some((text) => marker.hasHidden(text)) && "hidden-text",
     files.some(({ name }) => isFalseName(name, marker)) && "file-name",
     (MIXED_WORD.test(lines) || [...keys].some((key) => KEY_VARIANT.test(key))) && "look-alike",

@@ -2,14 +2,13 @@
  * A validly signed post can still deceive. This file detects spoofing in a post: content that a person and a program would
  * read differently, such as hidden characters, or text that imitates the sentence for a file. Start at `disguisesOf`.
  */
-import { disguisesIn } from "../content/disguised_text.js";
+import { type Disguise, disguisesIn } from "../content/disguised_text.js";
 import { TextMarker } from "../content/hidden.js";
 import { isObject } from "../content/json.js";
 import { tidyProse } from "../content/prose.js";
 import type { ContentReading } from "../content/read.js";
 import type { ShownPart } from "../content/text.js";
 import type { Content } from "../types.js";
-import type { Disguise } from "./types.js";
 
 /** A line that begins like the sentence for a file. */
 const OUR_FILE_SENTENCE = /^ *Attaches a file of \d/m;

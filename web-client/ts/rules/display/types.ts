@@ -1,10 +1,7 @@
 /** The public types of what a post shows. A row of a view has them, and the report on an export puts them into words. */
-import type { TextDisguise } from "../content/disguised_text.js";
+import type { Disguise } from "../content/disguised_text.js";
 import type { ShownPart } from "../content/text.js";
 import type { AgentAddress } from "../types.js";
-
-/** A way in which a person can read a post differently from a program. */
-export type Disguise = TextDisguise | "wide-gap" | "foreign-part" | "false-file";
 
 /**
  * A reason why a post could be misread. What an author was shown is only that author's word, so a mark blames no other member.
