@@ -216,6 +216,7 @@ impl Driver {
         self.report_to_views(&changes, &step);
         for post in &new_posts {
             self.report_new_members(&post.0);
+            self.report_replaced_notice(post, &step.effects);
             self.report_post(post);
         }
         for effect in step.effects {

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use conclave_conversation::address::{agent_address, canonical_address};
-use conclave_conversation::engine::{Engine, Stage};
+use conclave_conversation::engine::{Effect, Engine, Stage};
 use conclave_conversation::membership::Membership;
 use conclave_conversation::store::Transition;
 use conclave_conversation::store::rows::{PostIntentRow, ProposalLockRow};
@@ -114,6 +114,15 @@ impl ProgressTracker {
         let (key, post) = self.see(intent, false);
         post.stage = PostStage::Sent;
         Some(key)
+    }
+
+    /// Finds the notice among `effects` that announced another content for a tracked post.
+    pub(crate) fn replaced_notice<'a>(&self, key: &PostKey, effects: &'a [Effect]) -> Option<&'a PostIntent> {
+        let content = &self.posts.get(key)?.content;
+        effects.iter().find_map(|effect| match effect {
+            Effect::Notice(notice) if key_of(notice) == *key && notice.content != *content => Some(&**notice),
+            _ => None,
+        })
     }
 
     /// Advances a post, if it is tracked.
@@ -247,6 +256,8 @@ mod tests {
             };
             assert_eq!(tracker.see_notice(&notice), None);
             assert_eq!(tracker.posts[&key_of(&intent)].content, intent.content);
+            let effects = [&intent, &notice].map(|post| Effect::Notice(Box::new(post.clone())));
+            assert_eq!(tracker.replaced_notice(&key_of(&intent), &effects), Some(&notice));
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use conclave_conversation::address::{agent_address, canonical_address};
 use conclave_conversation::engine::{
-    ConversationStatus, ConversationView, Feed, RecoveryPhase, RecoveryState, Stall, WaitingFor,
+    ConversationStatus, ConversationView, Effect, Feed, RecoveryPhase, RecoveryState, Stall, WaitingFor,
 };
 use conclave_conversation::membership::Membership;
 use conclave_conversation::values::{ConversationId, PostIntent};
@@ -17,6 +17,17 @@ impl Driver {
     pub(super) fn report_post(&mut self, key: &PostKey) {
         if let Some(membership) = self.engine.membership(&key.0)
             && let Some(event) = self.progress.event(key, membership)
+        {
+            self.observer.emit(&event);
+        }
+    }
+
+    /// Call it before `report_post`. Otherwise a member that reads a notice and its replacement in one batch would never
+    /// report what the others were shown.
+    pub(super) fn report_replaced_notice(&self, key: &PostKey, effects: &[Effect]) {
+        if let Some(notice) = self.progress.replaced_notice(key, effects)
+            && let Some(membership) = self.engine.membership(&key.0)
+            && let Some(event) = self.progress.preview_event(notice, membership)
         {
             self.observer.emit(&event);
         }
