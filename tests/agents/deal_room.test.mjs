@@ -67,7 +67,7 @@ async function begin(t, annsOptions) {
   const ann = await Endpoint.open({ ...deviceOf("ann"), ...annsOptions });
   t.after(() => ann.close());
   const ben = await Liar.open(t, deviceOf("ben"));
-  const groupOf = ({ name }) => `group:${[name, ben.endpoint.name, `deal-${id}-a`, `deal-${id}-b`].sort()}`;
+  const groupOf = ({ name }) => `group:deal-${id}-a,deal-${id}-b,${[name, ben.endpoint.name].map(String).sort()}`;
   const offer = await ben.endpoint.send(groupOf(ann), "I offer 5 million");
   const read = async (target) => (await call("support", `/${id}/${target}`)).json();
 
@@ -113,7 +113,7 @@ test("a witness that reads an offer and its replacement at once keeps both, with
   const [offer] = await ben.announce(address, ["Make it 6 million"]);
   await ben.certify(address, [{ ...offer, content: "Make it 3 million" }]);
   await until("the replacement", () => ann.state.posts.some(({ stage }) => stage === "proposed"));
-  assert.match(await pageWith(/3 million/), /6 million/);
+  await pageWith(/6 million.*replaced it with message 2/);
   const { notes } = await read("notes/1");
   assert.deepEqual(
     notes.map(({ receivedAt }) => receivedAt),

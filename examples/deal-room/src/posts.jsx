@@ -5,8 +5,8 @@ import { Fragment } from "react";
 import { timeText } from "./api.js";
 import { findingsOf, GAP_MS_MAX, uncertifiedOf } from "./findings.js";
 
-/** The file comes straight from our own witness, and nobody was asked to confirm its end. */
-const NOT_IN_DOUBT = ["server", "completeness"];
+/** The file comes straight from our own witness, and nobody was asked to confirm its end. `Receipt` says who has not signed. */
+const NOT_IN_DOUBT = ["server", "completeness", "content"];
 
 const AWAITED = { proposal: "to finish an announced post", signatures: "to sign a post", votes: "to store a post" };
 
@@ -49,7 +49,7 @@ export function Posts({ report, notes = [], awaited, devices, users, closedAt, n
 }
 
 function Card({ title, post: { receivedAt, seenAt, device = "ok" }, children }) {
-  const time = receivedAt ? timeText(receivedAt) : seenAt ? `by ${timeText(seenAt)}` : "at an unknown time";
+  const time = receivedAt ? timeText(receivedAt) : seenAt ? `by ${timeText(seenAt)}` : "at a time that is not noted yet. Reload to see all notes.";
   return (
     <li className="card">
       <header><b>{device === "ok" ? title : `${title}'s ${device} device`}</b> <span>Received {time}</span></header>
