@@ -22,7 +22,7 @@ const objects = new AgentObjects();
 const folder = temporaryFolder();
 before(async () => {
   await objects.listen();
-  await objects.start(VARIABLES, "tests/support/agent_objects/deal_room.js", "Witness");
+  await objects.start(VARIABLES, "tests/agents/deal_room_worker.js", "Witness");
 });
 after(() => objects.stop().finally(() => folder.remove()));
 
