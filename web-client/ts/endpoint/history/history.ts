@@ -277,8 +277,8 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
   }
 }
 
-/** The number of items that an export requests at a time. The engine may return fewer. */
-const EXPORT_PAGE = 200;
+/** The number of items that an export requests at a time. The wasm module copies a page several times, and its memory never shrinks. */
+const EXPORT_PAGE = 25;
 
 /**
  * Exports a bare history, which lacks the signed end of `ending.ts`: by default all of it. Builds the file from blobs, which the browser
