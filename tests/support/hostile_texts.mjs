@@ -24,6 +24,8 @@ export const HOSTILE_POSTS = {
   "numbers after Hebrew": [text(`\u05d0\u05d1${fill("1 ")}`)],
   "two directions": [text(fill("a\u05d0"))],
   "just within the budget": [text(`\u05d0 \u200e-1 ${"1 ".repeat(990)}`), text(`\u05d0 \u200e-1 ${"1 ".repeat(220)}`)],
+  "lines of one shape": [text(`${MARKED}${"1 ".repeat(50)}\n`.repeat(130))],
+  "isolates of one shape": [text(`\u05d0${"\u2067\u2067a\u2069\u2069 ".repeat(10)}\n`.repeat(200))],
   "numbers in Latin lines": [text(fill("\u05d0\u05d11 1abc\n"))],
   "one number": [text(MARKED + fill("1"))],
   brackets: [text(MARKED + "(".repeat(62) + fill("]"))],

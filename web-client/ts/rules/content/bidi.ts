@@ -36,7 +36,16 @@ const CLASSES = {
 type BidiClass = keyof typeof CLASSES | "unknown";
 
 const CLASS_NAMES = /* @__PURE__ */ Object.keys(CLASSES) as (keyof typeof CLASSES)[];
-const classOf = (text: string): BidiClass => CLASS_NAMES.find((name) => CLASSES[name].test(text)) ?? "unknown";
+/** The classes found so far. Only the code points up to the direction controls are kept, which limits its size. */
+const classes = new Map<string, BidiClass>();
+
+function classOf(text: string): BidiClass {
+  let type = classes.get(text);
+  if (type !== undefined) return type;
+  type = CLASS_NAMES.find((name) => CLASSES[name].test(text)) ?? "unknown";
+  if (text <= "\u2069") classes.set(text, type);
+  return type;
+}
 
 /** Left to right, or right to left. */
 export type Direction = "L" | "R";
@@ -136,6 +145,17 @@ export function drawn(part: readonly Character[], base: Direction): Character[] 
     if (one.isolated.length > 0) order.push(...drawn(one.isolated, isolateDirection(one)));
   }
   return order;
+}
+
+/** The characters that a shape keeps: `SPECIAL` ones, marks and the ends of isolates. */
+const IN_SHAPE = /* @__PURE__ */ new RegExp(String.raw`${SPECIAL.source}|[\u061c\u200e\u200f\u2066-\u2069]`);
+/** In stand-ins: the words of one script, or a run of digits. Either is always drawn in one piece, and in its own direction. */
+const RUN = /([a\u05d0\u0627])(?:!?\1)+|([0\u0660])\2+/g;
+
+/** A line without the choice and the length of its words and numbers. Lines of one *shape* are drawn alike, as those of an invoice. */
+export function shapeOf(part: readonly Character[]): string {
+  const line = flat(part).map(({ text, type }) => (IN_SHAPE.test(text) ? text : STAND_INS[type]));
+  return line.join("").replace(RUN, "$1$2");
 }
 
 /** A call of the library costs about as much as this many characters. */

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import bidiFactory from "bidi-js";
+import { parseLine, shapeOf } from "./bidi.ts";
 import { disguisesIn } from "./disguised_text.ts";
 import { markHidden } from "./hidden.ts";
 import { ATTACKS, HONEST, randomTexts } from "../../../../tests/support/directed_texts.mjs";
@@ -62,6 +63,24 @@ test("marks that pass show no amount that the text does not have without them, a
     for (const amount of amountsOf(drawn(text))) assert.ok(honest.includes(amount), escape(text));
     for (const word of visible(text).match(/[a-z]+/g) ?? []) assert.ok(drawn(text).includes(word), escape(text));
   }
+});
+
+test("if marks move nothing in a line, they move nothing in another line of its shape", () => {
+  const LONGER = { a: "ab c", 1: "123", "\u05d0": "\u05d0\u05d1 \u05d2", "\u0628": "\u0628 \u062c" };
+  /** The places of the visible characters, from left to right. */
+  const orderOf = (text, direction) =>
+    bidi
+      .getReorderedIndices(text, bidi.getEmbeddingLevels(text, direction))
+      .flatMap((at) => (visible(text[at]) === "" ? [] : visible(text.slice(0, at)).length))
+      .join();
+  const verdicts = new Map();
+  for (const short of randomTexts([...MIXED, ..."()\u05d0\u0628"], scaled(1_000)).filter(parseLine))
+    for (const text of [short, short.replace(/./g, (sign) => LONGER[sign] ?? sign)]) {
+      const shape = shapeOf(parseLine(text));
+      const moves = ["ltr", "rtl"].map((direction) => orderOf(text, direction) !== orderOf(visible(text), direction));
+      assert.deepEqual(moves, verdicts.get(shape) ?? moves, escape(text));
+      verdicts.set(shape, moves);
+    }
 });
 
 test("a tower of accents is warned of, and so is a key that looks like another", () => {

@@ -18,6 +18,7 @@ import {
   isolateDirection,
   isStrong,
   parseLine,
+  shapeOf,
 } from "./bidi.js";
 
 /** A mark is an invisible letter: ALM, LRM or RLM. */
@@ -104,7 +105,7 @@ const isDigit = ({ text }: Character): boolean => ONE_DIGIT.test(text);
 const visible = (part: Characters): Character[] => part.filter(({ text }) => !CONTROL.test(text));
 /** One code unit for each character, so that a match's index is a character's. */
 const textOf = (part: Characters): string => part.map(({ text }) => text[0]).join("");
-const hasControl = (part: Characters): boolean => CONTROL.test(textOf(part));
+const hasControl = (part: Characters): boolean => part.some(({ text }) => CONTROL.test(text));
 
 interface Amount {
   readonly text: string;
@@ -158,8 +159,12 @@ class Layouts {
     for (const outer of part) for (const inner of flat(outer.isolated)) this.#isolates.set(inner, outer);
   }
 
+  /** Whether the controls move nothing. */
+  get isUnmoved(): boolean {
+    return this.#shown.every((character, at) => character === this.#plain[at]);
+  }
+
   misleads(): boolean {
-    if (this.#shown.every((character, at) => character === this.#plain[at])) return false;
     return this.#changesAmount() || this.#swapsAmounts() || this.#swapsLetters();
   }
 
@@ -232,6 +237,8 @@ export function beginsRightToLeft(line: string): boolean {
 const BUDGET = 3_000;
 /** What it costs to read a character without laying it out. A line counts as one character that is laid out. */
 const READING_COST = 1 / 5;
+/** What any text costs, however short. Data can have thousands of strings. */
+const TEXT_COST = 8;
 
 /**
  * Judges the texts of one post. A layout takes far longer than the other rules for text, so they share a budget. Controls that it does not
@@ -239,6 +246,8 @@ const READING_COST = 1 / 5;
  */
 export class DirectionCheck {
   #budget = BUDGET;
+  /** The shapes in which the controls move nothing. A further line of such a shape needs no layout. */
+  readonly #unmoved = new Set<string>();
 
   /** Whether a text has direction controls that can mislead. It assumes that the text is shown alone, as with `dir="auto"`. */
   misdirects(text: string): boolean {
@@ -248,7 +257,7 @@ export class DirectionCheck {
     if (!canReorder && !ISOLATE.test(text)) return false;
     const written = text.replace(RANGE_DASH, "~").split(/\r?\n/);
     if (written.some((line) => line.length > LINE_LENGTH_MAX && CONTROL.test(line))) return true;
-    if (!this.#spend(text.length * READING_COST + written.length)) return true;
+    if (!this.#spend(TEXT_COST + text.length * READING_COST + written.length)) return true;
     const lines = written.map(parseLine);
     if (!lines.every((line) => line !== undefined)) return true;
     return canReorder && (TRAILING_SPACE.test(text) || this.#linesMislead(lines));
@@ -278,7 +287,13 @@ export class DirectionCheck {
 
   #misleads(part: Characters, base: Direction, reading = readingDirection(part, base)): boolean {
     if (base === reading && !hasControl(part)) return false;
-    return !this.#spend(drawingCost(part)) || new Layouts(part, base, reading).misleads();
+    const shape = base + reading + shapeOf(part);
+    if (this.#unmoved.has(shape)) return false;
+    if (!this.#spend(drawingCost(part))) return true;
+    const layouts = new Layouts(part, base, reading);
+    if (!layouts.isUnmoved) return layouts.misleads();
+    this.#unmoved.add(shape);
+    return false;
   }
 
   #spend(cost: number): boolean {

@@ -107,7 +107,7 @@ export function markStrings(json: string, mark: (text: string) => string): strin
 /**
  * Replaces invisible characters by a visible note, such as `⟨U+202E⟩` or `⟨U+E0049 and 36 more hidden⟩`. Emoji, the joiners that
  * some scripts need, and direction marks that reorder nothing stay. Pass a whole text, and show it with `dir="auto"`.
- * Direction marks are also replaced if the lines that have them are too long to check: more than about 2,000 characters together.
+ * Direction marks are also replaced if they are too many to check: from about 2,000 characters, or 12,000 in a list of similar lines.
  * Call it before you show another agent's text to a person or a model. The result is still not safe as HTML.
  */
 export function markHidden(text: string): string {

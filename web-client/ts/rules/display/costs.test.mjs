@@ -45,6 +45,16 @@ test("direction marks that are too many to check are marked, however a post spre
   }
 });
 
+test("an invoice of 250 prices is not marked, unless one of its lines misleads", () => {
+  const WORDS = { he: "שולחן עץ ", "ar-EG": "طاولة خشب ", "ar-AE": "طاولة خشب ", fa: "میز چوبی " };
+  for (const [locale, words] of Object.entries(WORDS)) {
+    const { format } = new Intl.NumberFormat(locale, { style: "currency", currency: locale === "he" ? "ILS" : "EGP" });
+    const lines = Array.from({ length: 250 }, (_, at) => `${at}. ${words.repeat(1 + (at % 3))}${format(at * 17.3)}`);
+    assert.deepEqual(shown([text(lines.join("\n"))]).marks, [], locale);
+    assert.notDeepEqual(shown([text([...lines, "Pay \u200f10 50"].join("\n"))]).marks, [], locale);
+  }
+});
+
 test("a long Hebrew letter with a few prices is not marked", () => {
   const letter = `${"שלום רב לך ".repeat(90)}\n${PRICE}\n`.repeat(10);
   assert.deepEqual(shown([text(letter)]).marks, []);
