@@ -37,8 +37,8 @@ test("the event after a gap brings the missed post and the missed signature, als
   assert.equal(await signers(), "33433334");
 });
 
-test("the posts above the window are read in growing steps up to a limit, and dropped when it moves", async () => {
-  const stored = Array.from({ length: 100 }, (_, position) => ({ position }));
+test("the posts above the window are read in growing steps up to a limit, and kept while they are right above it", async () => {
+  const stored = Array.from({ length: 100 }, (_, position) => ({ position, content: [] }));
   const history = async (_, after, limit) => ({ entries: stored.slice(after, after + limit), total: stored.length });
   const source = { history, end: history };
   const cache = new PageCache("agent:bob", 10, 20);
@@ -51,5 +51,22 @@ test("the posts above the window are read in growing steps up to a limit, and dr
   }
   assert.ok(!cache.canReadEarlier);
   await cache.read(source, "older", 0);
+  assert.deepEqual(cache.earlier, stored.slice(70, 80));
+  await cache.readEarlier(source);
+  assert.deepEqual(cache.earlier, stored.slice(60, 80));
+  await cache.read(source, "newest", 0);
   assert.deepEqual(cache.earlier, []);
+});
+
+test("few long posts are read above the window, also behind many short ones", async () => {
+  const stored = Array.from({ length: 600 }, (_, position) => ({
+    position,
+    content: [{ type: "text", text: "a".repeat(position < 334 ? 30_000 : 1) }],
+  }));
+  const history = async (_, after, limit) => ({ entries: stored.slice(after, after + limit), total: stored.length });
+  const source = { history, end: history };
+  const cache = new PageCache("agent:bob", 10, 512);
+  await cache.read(source, "stay", stored.length);
+  while (cache.canReadEarlier) await cache.readEarlier(source);
+  assert.equal(cache.earlier.length, 256 + 64);
 });

@@ -6,6 +6,7 @@
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { HISTORY_PAGE_MAX } from "../endpoint/history/history.js";
 import type { Address, HistoryEntry } from "../rules/types.js";
+import { memoized } from "../rules/util/memoized.js";
 import { agentsIn } from "./rules/address.js";
 import { signersNeeded } from "./rules/membership.js";
 import { type Move, moved, type Window } from "./rules/window.js";
@@ -20,8 +21,11 @@ const PAGES_BEHIND_MAX = 10;
 /** So many of a history's last posts still take signatures: the engine's `RETAINED_ACTIONS_MAX`. */
 const UNSETTLED_POSTS = 4;
 
-/** The first read above a window takes this many posts, and each further one doubles what is there. */
-const EARLIER_POSTS_MIN = 8;
+/** Each read above a window doubles what is there, within these limits. */
+const EARLIER_STEP = { min: 8, max: 64 };
+
+/** No further read follows once those posts have this many characters. Parsed, nested data takes twenty times the memory of its text. */
+const EARLIER_LENGTH_MAX = 1_500_000;
 
 /** The loaded part of a history. */
 export interface Page extends Excerpt {
@@ -54,7 +58,7 @@ function updated(before: Excerpt, updates: Iterable<HistoryEntry>): Excerpt | un
   return { entries, total };
 }
 
-const NONE_EARLIER = { entries: [], asked: 0 };
+const contentLengthOf = /* @__PURE__ */ memoized(({ content }: HistoryEntry) => JSON.stringify(content).length);
 
 export class PageCache {
   readonly #address: Address;
@@ -62,7 +66,7 @@ export class PageCache {
   readonly #earlierMax: number;
   #page: Page | undefined;
   /** The posts right above the window, and how many were asked for. */
-  #earlier: { readonly entries: readonly HistoryEntry[]; readonly asked: number } = NONE_EARLIER;
+  #earlier: { readonly entries: readonly HistoryEntry[]; readonly asked: number } = { entries: [], asked: 0 };
   /** The posts that events have brought since the last read began, by their positions; `undefined` if some may be missing. */
   #updates: Map<number, HistoryEntry> | undefined;
 
@@ -72,20 +76,23 @@ export class PageCache {
     this.#earlierMax = earlierMax;
   }
 
-  /** The posts that `readEarlier` has read since the window's start last moved. */
+  /** The posts right above the window, as far as `readEarlier` has read them. */
   get earlier(): readonly HistoryEntry[] {
     return this.#earlier.entries;
   }
 
   get canReadEarlier(): boolean {
-    return this.#earlier.asked < Math.min(this.#earlierMax, this.#page?.window.start ?? 0);
+    const { entries, asked } = this.#earlier;
+    if (asked >= Math.min(this.#earlierMax, this.#page?.window.start ?? 0)) return false;
+    return entries.reduce((sum, entry) => sum + contentLengthOf(entry), 0) < EARLIER_LENGTH_MAX;
   }
 
   /** Reads more of the posts above the window. */
   async readEarlier(source: Source): Promise<void> {
     const start = this.#page?.window.start ?? 0;
     const before = this.#earlier;
-    const asked = Math.min(Math.max(2 * before.asked, EARLIER_POSTS_MIN), this.#earlierMax, start);
+    const step = Math.min(Math.max(before.asked, EARLIER_STEP.min), EARLIER_STEP.max);
+    const asked = Math.min(before.asked + step, this.#earlierMax, start);
     const added = await this.#readRange(source, start - asked, start - before.asked);
     this.#earlier = { entries: [...added, ...before.entries], asked };
   }
@@ -107,13 +114,20 @@ export class PageCache {
     this.#updates = new Map();
     try {
       const page = await this.#move(source, move, known ?? (await this.#readEnd(source, move, listed)));
-      if (page.window.start !== this.#page?.window.start) this.#earlier = NONE_EARLIER;
+      if (page.window.start !== this.#page?.window.start) this.#keepEarlierAbove(page.window.start);
       this.#page = page;
       return page;
     } catch (thrown) {
       this.invalidate();
       throw thrown;
     }
+  }
+
+  /** Otherwise one reply to a very old post would make each older page read all of them again. */
+  #keepEarlierAbove(start: number): void {
+    const hasMovedUp = start < (this.#page?.window.start ?? 0);
+    const entries = hasMovedUp ? this.#earlier.entries.filter(({ position }) => position < start) : [];
+    this.#earlier = { entries, asked: entries.length };
   }
 
   /** One call brings the history's length and, in the usual case, all posts that the window lacks. */
