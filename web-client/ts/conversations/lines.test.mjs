@@ -54,3 +54,41 @@ test("a view lets the page run between slow posts", async (t) => {
   const { rows } = await new ConversationLoader(services, BEN, 50).read(services.sources.current(), "newest");
   assert.deepEqual([rows.length, scheduler.yield.mock.callCount()], [5, 5]);
 });
+
+const hashOf = (number) => `pit_${String(number).padStart(43, "0")}`;
+const context = (fields) => ({ type: "data", value: { conclave: "context", at: 1, after: null, ...fields } });
+const digestOf = (posts) => context({ announced: { posts, digest: "0".repeat(64) } });
+
+test("a view lets the page run between the quotations of posts above its rows", async (t) => {
+  let turn = 0;
+  globalThis.scheduler = { yield: async () => void (turn += 1) };
+  t.after(() => delete globalThis.scheduler);
+  let now = 0;
+  const services = announced(0, 0, { monotonic: () => (now += 20) });
+  const lastReadIn = [];
+  const watched = (position) => ({
+    type: "text",
+    get text() {
+      lastReadIn[position] = turn;
+      return "slow";
+    },
+  });
+  const stored = Array.from({ length: 10 }, (_, position) => ({
+    ...{ author: BEN, hash: hashOf(position), postId: `${position}`, position },
+    content: [position < 5 ? watched(position) : context({ replyTo: hashOf(position - 5) })],
+  }));
+  const history = async (_, after, limit) => ({ entries: stored.slice(after, after + limit), total: stored.length });
+  const source = { ...services.sources.current(), history, end: history };
+  const { rows } = await new ConversationLoader(services, BEN, 5, 8).read(source, "newest");
+  assert.deepEqual([rows[0].quotation.text, new Set(lastReadIn).size], ["slow", 5]);
+});
+
+test("a line costs the same however many authors a stranger's contexts name", async () => {
+  async function stepsOfLine(count) {
+    const services = announced(40, 0);
+    const posts = Object.fromEntries(Array.from({ length: count }, (_, at) => [`agent:a-${at}`, 1]));
+    for (const post of services.endpoint.state.posts) post.content = [digestOf(posts)];
+    return stepsOf(() => new Lines(services).read("strangers", 1, () => undefined), /content\/read/);
+  }
+  assert.equal(await stepsOfLine(1_500), await stepsOfLine(50));
+});

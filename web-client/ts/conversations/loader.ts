@@ -2,7 +2,6 @@
  * An open conversation and its line in the list of conversations must agree. So both use this class to gather the facts about it: its
  * posts, its members and what is unread. From these, `rowOf` makes the *rows*, the posts as a page shows them.
  */
-import { prepareDisplay } from "../rules/display/display.js";
 import type { PostEvent } from "../rules/events.js";
 import type { Address, HistoryEntry } from "../rules/types.js";
 import { commonPrefixLength } from "../rules/util/common_prefix.js";
@@ -22,7 +21,7 @@ import type { Unacknowledged } from "./unread.js";
 
 /** How many times of arrival are kept beyond those of the loaded posts. */
 const SPARE_ARRIVALS = 64;
-/** After this much work on texts, the page gets a turn. */
+/** After this much work on rows, the page gets a turn. */
 const SLICE_MS = 10;
 
 /** A conversation at one moment. */
@@ -52,7 +51,6 @@ export class ConversationLoader {
   readonly #address: Address;
   readonly #pages: PageCache;
   readonly #rows = new RowCache();
-  #prepared: readonly ShownPost[] = [];
   /** When the backend got each post, by its hash; 0 if the store does not know. A time is stored with its post, so none changes later. */
   #arrivals = new Map<string, number>();
   /** The source of the last read, and the posts whose times it has looked up. */
@@ -133,10 +131,9 @@ export class ConversationLoader {
 
   /** Reads further back until the rows have the posts that they name, and a reply has the post that it must name. */
   async #rowsOf(source: Source, posts: readonly ShownPost[], facts: RowFacts): Promise<readonly Row[]> {
-    await this.#prepare(posts);
     for (;;) {
       const loaded = [...this.#pages.earlier, ...posts];
-      const rows = this.#rows.rowsOf(loaded, facts);
+      const rows = await this.#inSlices(this.#rows.rowsOf(loaded, facts));
       if (!this.#pages.canReadEarlier) return rows;
       const hasGap = facts.belowGap !== undefined;
       if (!needsEarlierPosts(rows, hasGap) && !lacksAnchor(loaded, facts.viewer.address)) return rows;
@@ -144,18 +141,18 @@ export class ConversationLoader {
     }
   }
 
-  /** The work for one text is bounded, but a stranger can send many. */
-  async #prepare(posts: readonly ShownPost[]): Promise<void> {
+  /** The work for one row is bounded, but a stranger can send many slow texts, quotations and digests. */
+  async #inSlices(rows: Iterable<Row>): Promise<Row[]> {
     const { monotonic } = this.#services.endpoint.clock;
+    const made: Row[] = [];
     let since = monotonic();
-    for (const { content } of posts.slice(commonPrefixLength(this.#prepared, posts))) {
-      if (monotonic() - since > SLICE_MS) {
-        await yieldToPage();
-        since = monotonic();
-      }
-      prepareDisplay(content);
+    for (const row of rows) {
+      made.push(row);
+      if (monotonic() - since <= SLICE_MS) continue;
+      await yieldToPage();
+      since = monotonic();
     }
-    this.#prepared = posts;
+    return made;
   }
 
   /** A time that finds no room is read when it is needed. */

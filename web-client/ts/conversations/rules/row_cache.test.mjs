@@ -25,7 +25,7 @@ test("a new post makes one row, however many are loaded", () => {
   const cache = new RowCache();
   const posts = history(100);
   const before = new Set(cache.rowsOf(posts.slice(0, -1), FACTS));
-  const after = cache.rowsOf(posts, { ...FACTS, unread: new Set(["hash 99"]) });
+  const after = [...cache.rowsOf(posts, { ...FACTS, unread: new Set(["hash 99"]) })];
   assert.deepEqual(
     after.filter((row) => !before.has(row)),
     [after[99]],
@@ -52,6 +52,10 @@ test("after any change of the posts or the facts, the rows are those that an emp
   for (const first of states)
     for (const [name, [posts, more]] of states.flatMap((second) => [first, second])) {
       const facts = { ...FACTS, ...more };
-      assert.deepEqual(cache.rowsOf(posts, facts), new RowCache().rowsOf(posts, facts), `${first[0]}, ${name}`);
+      assert.deepEqual(
+        [...cache.rowsOf(posts, facts)],
+        [...new RowCache().rowsOf(posts, facts)],
+        `${first[0]}, ${name}`,
+      );
     }
 });

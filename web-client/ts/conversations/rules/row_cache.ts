@@ -22,17 +22,21 @@ export class RowCache {
   readonly #transcript = new Transcript();
   #last: Call | undefined;
 
-  /** A post's time of arrival must not change between calls. */
-  rowsOf(posts: readonly ShownPost[], facts: RowFacts): readonly Row[] {
+  /**
+   * Makes each row when it is asked for, so a caller can pause between them. Take all rows before the next call. A post's time of arrival
+   * must not change between calls.
+   */
+  *rowsOf(posts: readonly ShownPost[], facts: RowFacts): Generator<Row, undefined> {
     const unchanged = this.#countUnchanged(posts, facts);
     const transcript = this.#transcript.update(posts, facts.belowGap);
-    const rows = posts.map((post, index) => {
+    const rows: (Row | undefined)[] = [];
+    for (const [index, post] of posts.entries()) {
       const kept = index < unchanged ? this.#last?.rows[index] : undefined;
-      if (kept !== undefined && !kept.marks.some(dependsOnLaterPosts)) return kept;
-      return rowOf(post, transcript, index, facts);
-    });
+      const row = kept && !kept.marks.some(dependsOnLaterPosts) ? kept : rowOf(post, transcript, index, facts);
+      rows.push(row);
+      if (row !== undefined) yield row;
+    }
     this.#last = { posts, facts, rows };
-    return rows.filter((row) => row !== undefined);
   }
 
   #countUnchanged(posts: readonly ShownPost[], facts: RowFacts): number {

@@ -27,7 +27,7 @@ function rows(entries, pending = [], more = {}) {
     { agent: "agent:phone", user: "user:ann", device: "ok" },
   ];
   const facts = { viewer: { address: OWN, user: "user:ann" }, members, checks: new Map(), unread: new Set() };
-  return new RowCache().rowsOf(inOrder(entries, pending), { ...facts, start: 0, arrivals: new Map(), ...more });
+  return [...new RowCache().rowsOf(inOrder(entries, pending), { ...facts, start: 0, arrivals: new Map(), ...more })];
 }
 
 const lines = (all) => all.map(({ text, status }) => `${text} ${status}`);

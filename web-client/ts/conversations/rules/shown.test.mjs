@@ -38,7 +38,7 @@ const certified = (posts) =>
     actionSigners: [],
     durabilitySigners: [],
   }));
-const rowsOf = (posts, facts, cache = new RowCache()) => cache.rowsOf(posts, { ...FACTS, ...facts });
+const rowsOf = (posts, facts, cache = new RowCache()) => [...cache.rowsOf(posts, { ...FACTS, ...facts })];
 const yesTo = (rows) => post(ANN, "yes", contextOfShown(rows, ANN));
 const yesBelow = (history, pending) => yesTo(rowsOf([...certified(history), ...announced(pending)]));
 const kindsOf = (yes, shown) => shown.find(({ hash }) => hash === yes.hash).marks.map(({ kind }) => kind);

@@ -72,8 +72,17 @@ const isHash = (value: unknown) => typeof value === "string" && /^pit_[\w-]{43}$
 const isAuthorsCount = ([author, count]: [string, unknown]): boolean =>
   /^agent:[a-z0-9-]{3,32}$/.test(author) && Number.isSafeInteger(count) && Number(count) > 0;
 
+/** No conversation has more members. A list reads the context of every announced post, so a stranger must not make that slow. */
+const AUTHORS_MAX = 32;
+
+function isAuthorsCounts(value: unknown): boolean {
+  if (!isObject(value)) return false;
+  const { length } = Object.keys(value);
+  return length > 0 && length <= AUTHORS_MAX && Object.entries(value).every(isAuthorsCount);
+}
+
 const ANNOUNCED: Form = {
-  posts: (value) => isObject(value) && Object.keys(value).length > 0 && Object.entries(value).every(isAuthorsCount),
+  posts: isAuthorsCounts,
   digest: isSha256,
 };
 const CONTEXT: Form = {

@@ -50,11 +50,6 @@ const quotedWordsOf = /* @__PURE__ */ memoized((content: Content) => {
   return { text, isShortened: text !== whole };
 });
 
-/** Does the slow part of `displayOf` for one post ahead of time, so that a caller with many posts can pause between them. */
-export function prepareDisplay(content: Content): void {
-  wordsOf(content);
-}
-
 /** Returns what the post at an index of a transcript shows. */
 export function displayOf(
   transcript: Transcript,
