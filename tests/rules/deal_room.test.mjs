@@ -166,3 +166,13 @@ test("a silence stays in the record after its end, also if the browser has signe
   assert.deepEqual(silences(4, by("ann", 1, "ben"), by("ann", 2, "ben")), [undefined, undefined]);
   assert.deepEqual(silences(2 * DAY_MS, by("ann", 1, "ben")), [{ until: undefined }]);
 });
+
+test("the page does not wait for a retired device, and still names its user", () => {
+  const states = [{ agent: "ben", state: "retired" }];
+  const report = { messages: [], findings: [], result: { posts: [], states } };
+  const awaiting = (step, ...members) =>
+    supportHtml({ report, awaited: { for: step, members }, devices: DEVICES, users: ["Ann", "Ben"] });
+  assert.match(awaiting("signatures", "ben"), /device of Ben was retired, and has failed to sign a post/);
+  assert.doesNotMatch(awaiting("proposal", "ben"), /waits/);
+  assert.match(awaiting("signatures", "ann", "ben"), /waits for Ann to sign/);
+});

@@ -31,12 +31,7 @@ export function Posts({ report, notes = [], awaited, devices, users, closedAt, n
           </Card>
         ))}
       </ol>
-      {awaited && (
-        <mark>
-          The witness waits for {awaited.members.map(userOf).join(" and ")} {AWAITED[awaited.for] ?? "to answer"}
-          {awaited.since && `, since ${timeText(awaited.since)}`}.
-        </mark>
-      )}
+      {awaited && <Awaited awaited={awaited} states={report?.result.states} userOf={userOf} />}
       {/* Each author has a list of her own. In one list, a yes would seem to answer the other's text above it. */}
       {[...Map.groupBy(uncertified, ({ author }) => author)].map(([author, own]) => (
         <Fragment key={author}>
@@ -46,6 +41,15 @@ export function Posts({ report, notes = [], awaited, devices, users, closedAt, n
       ))}
     </>
   );
+}
+
+/** A retired device does not come back. If only such devices are missing, the page names them, but not as a wait. */
+function Awaited({ awaited, states = [], userOf }) {
+  const inUse = awaited.members.filter((one) => !states.some(({ agent, state }) => agent === one && state === "retired"));
+  const step = AWAITED[awaited.for] ?? "to answer";
+  const since = awaited.since && `, since ${timeText(awaited.since)}`;
+  if (inUse.length > 0) return <mark>The witness waits for {inUse.map(userOf).join(" and ")} {step}{since}.</mark>;
+  return <mark>The device of {awaited.members.map(userOf).join(" and ")} was retired, and has failed {step}{since}. That is final.</mark>;
 }
 
 function Card({ title, post: { receivedAt, seenAt, device = "ok" }, children }) {

@@ -73,7 +73,10 @@ export interface ConversationMember {
   readonly user: UserAddress | undefined;
   /** Whether its word counts now. The posts of an `unaccepted` device are hidden until {@link ConversationActions.acceptDevice}. */
   readonly device: DeviceCheck;
-  /** A post waits for this member, and none was certified for five seconds. In a group of four or more, not every awaited member is needed. */
+  /**
+   * A post waits for this member, and none was certified for five seconds. In a group of four or more, not every awaited member is needed.
+   * If its `device` is `retired`, it has left its own post unsigned, and no later post will be certified. Do not show that as a wait.
+   */
   readonly isAwaited: boolean;
 }
 

@@ -63,6 +63,7 @@ function textOf(notice: Notice, show: Presenter): string {
     case "changedKey":
     case "memberFull":
     case "membersRetired":
+    case "stopped":
       return words[notice.kind](show.names(notice.members));
     default:
       return words[notice.kind];

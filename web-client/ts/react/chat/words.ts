@@ -158,6 +158,8 @@ export interface ChatWords {
   readonly ended: string;
   /** The conversation has ended, because the devices of these members are retired. */
   readonly membersRetired: (names: string) => string;
+  /** A device of this member was retired before it signed its own post, which no later post can pass. */
+  readonly stopped: (names: string) => string;
   /** The endpoint was opened with `readOnly`. */
   readonly readOnly: string;
   /** This device is retired. */
@@ -322,6 +324,8 @@ export const CHAT_WORDS: ChatWords = {
   ended: "This conversation has ended. Its posts stay on the devices that signed them.",
   membersRetired: (names) =>
     `This conversation has ended, because ${names} can no longer sign with the same device. Its posts stay. To go on, begin a new one.`,
+  stopped: (names) =>
+    `Nothing more can be certified here, because ${names} left a post unsigned on a device that is now retired. The others can still read what you write.`,
   readOnly: "You can read this conversation here, but not write.",
   retired: "This device is retired. You can read and export its posts, but not write.",
   changedKey: (names) =>

@@ -32,6 +32,12 @@ test("the chat says since when a member is awaited", () => {
   assert.deepEqual(notices, [{ kind: "awaited", members: ["user:ann"], since: 7 }]);
 });
 
+test("a retired device that has not signed its post is named, but not as a wait, and does not silence the others", () => {
+  const facts = factsOf({ members: [ann({ isAwaited: true, device: "retired" })], status: "offline" });
+  assert.deepEqual(noticesOf(facts), [{ kind: "stopped", members: ["user:ann"] }]);
+  assert.equal(writingOf(facts), "open");
+});
+
 test("each state of a view has its notice", () => {
   assertStates([
     [{}, "", "open"],

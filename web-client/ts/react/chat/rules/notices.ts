@@ -65,7 +65,7 @@ export type Notice =
   | { readonly kind: "invitation"; readonly from: Party; readonly preview: string | undefined }
   | { readonly kind: "newDevice"; readonly from: Party; readonly device: AgentAddress }
   | { readonly kind: "awaited"; readonly members: readonly Party[]; readonly since: number | undefined }
-  | { readonly kind: "changedKey" | "memberFull" | "membersRetired"; readonly members: readonly Party[] };
+  | { readonly kind: "changedKey" | "memberFull" | "membersRetired" | "stopped"; readonly members: readonly Party[] };
 
 /** The notice of a state that waiting does not change. */
 function finalNotice({ view, warnings, connection, isEndedByApp }: ChatFacts): Notice | undefined {
@@ -75,6 +75,15 @@ function finalNotice({ view, warnings, connection, isEndedByApp }: ChatFacts): N
   if (view.isEnded)
     return { kind: "membersRetired", members: partiesOf(view.members.filter(({ device }) => device === "retired")) };
   return warnings.isReadOnly ? { kind: "readOnly" } : undefined;
+}
+
+/**
+ * No post can pass one that a retired device has proposed and not signed. The message field stays all the same: the others still read a
+ * post, and a witness dates it. Otherwise a member could keep her from cancelling a deal, by signing out.
+ */
+function stopNotice({ members }: ConversationSnapshot): Notice | undefined {
+  const retired = partiesOf(members.filter(({ isAwaited, device }) => isAwaited && device === "retired"));
+  return retired.length > 0 ? { kind: "stopped", members: retired } : undefined;
 }
 
 /** Why posts are not certified now. Each reason explains those after it, so one is enough. */
@@ -122,8 +131,8 @@ export function noticesOf(facts: ChatFacts): Notice[] {
   if (final !== undefined) return canUnblock ? [...notices, final, { kind: "blocked" }] : [...notices, final];
   const asked = questions(view);
   const isExplained = error !== undefined || view.isLoading || view.isBlocked || view.isFull;
-  const wait = isExplained ? undefined : waitNotice(facts);
-  return [...notices, ...markWarnings(facts), ...asked, ...(wait === undefined ? [] : [wait])];
+  const cause = stopNotice(view) ?? (isExplained ? undefined : waitNotice(facts));
+  return [...notices, ...markWarnings(facts), ...asked, ...(cause === undefined ? [] : [cause])];
 }
 
 /** Whether the header offers to block the other of two people. An invitation has a button of its own. */
