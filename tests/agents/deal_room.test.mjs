@@ -89,7 +89,7 @@ test("a yes that has crossed a correction has the mark of the signed file", asyn
   const { ann, ben, offer, address, pageWith } = await begin(t);
   await ben.endpoint.send(address, "Correction: 3 million");
   await ann.send(address, withContext("Yes", { at: Date.now(), after: offer.hash }));
-  assert.match(cardsOf(await pageWith(/>Yes<.*<\/ol>/))[2], /Yes Written before message 2/);
+  assert.match(cardsOf(await pageWith(/>Yes<.*<\/ol>/))[2], /Yes Written without seeing message 2/);
 });
 
 test("a replaced offer stays on the page, and the yes to it is marked", async (t) => {

@@ -96,7 +96,7 @@ test("a reply stays with the post that it answers when another is slipped in", a
   assert.equal(exit, 5, text);
   assert.match(
     text,
-    /\| Yes\n  In reply to message 1, from mallory:\n  \| Is the office open\?\n  Written before message 2\./,
+    /\| Yes\n  In reply to message 1, from mallory:\n  \| Is the office open\?\n  Written without seeing message 2\./,
   );
   assert.partialDeepStrictEqual((await machine.command("mallory", "history", "bob", "--limit", "1")).posts, [
     { quotation: { position: 0, author: mallory.address, text: "Is the office open?" }, marks: [{ kind: "crossed" }] },
@@ -113,7 +113,7 @@ test("a plain yes is marked if a post stands between it and the last one that it
   await machine.command("bob-2", "send", "mallory-2", "But not to that");
   const report = await check(await exported(mallory, bob.address));
   assert.deepEqual([report.verdict, weak(report)], ["partial", ["order"]]);
-  assert.deepEqual(marks(report), ["", "", "Written before message 2. That is bob-2's own word.", ""]);
+  assert.deepEqual(marks(report), ["", "", "Written without seeing message 2. That is bob-2's own word.", ""]);
 });
 
 test("a command or a model that was handed only a later message does not claim the one above it", async (t) => {
@@ -141,7 +141,7 @@ test("a command or a model that was handed only a later message does not claim t
 });
 
 for (const skipped of ["blocked", "held"]) {
-  test(`a reply of \`serve\` below a ${skipped} member's post is marked`, async (t) => {
+  test(`a reply of \`serve\` below a ${skipped} member's post has a mark that names that post`, async (t) => {
     const [ann, bot, eve] = await open(t, ...["ann", "bot", "eve"].map((name) => `${name}-${skipped}`));
     const group = `group:${ann.name},${bot.name},${eve.name}`;
     const serveOne = () => {
@@ -152,19 +152,22 @@ for (const skipped of ["blocked", "held"]) {
         signal: stop.signal,
       });
     };
-    const { hash } = await say(eve, group, INVOICE, null);
+    await say(ann, group, "Hello", null);
+    await serveOne();
+    const greeting = await until("the first reply", async () => (await eve.history(group)).entries[1]);
+    const { hash } = await say(eve, group, INVOICE, greeting.hash);
     // Another run of `serve` skips the post.
     if (skipped === "blocked") await bot.block(eve.address).then(serveOne);
     await say(ann, group, "Agreed?", hash);
     await serveOne();
-    const yes = await until("the reply", async () => (await ann.history(group)).entries[2]);
+    const yes = await until("the reply", async () => (await ann.history(group)).entries[4]);
     await say(ann, group, "Still there?", yes.hash);
     await serveOne();
-    await until("the next reply", async () => (await ann.history(group)).total === 5);
+    await until("the next reply", async () => (await ann.history(group)).total === 7);
     const { messages } = await check(await exported(ann, group, false));
     assert.deepEqual(
-      messages.map(({ marks }) => marks.length),
-      [0, 0, 1, 0, skipped === "held" ? 1 : 0],
+      messages.map(({ marks }) => Number(marks[0]?.text.match(/message (\d)/)[1] ?? 0)),
+      [0, 0, 0, 0, 3, 0, skipped === "held" ? 3 : 0],
     );
   });
 }

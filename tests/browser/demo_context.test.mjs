@@ -57,8 +57,8 @@ describe("a post in the demo", () => {
     const { messages } = await checkExport(await mallory.export(address));
     const own = messages.filter(({ author }) => author === bob.name);
     assert.deepEqual(
-      own.map(({ marks }) => marks[0]?.text.split(".")[0]),
-      [undefined, "Written before message 3", undefined, "Written before message 6"],
+      own.map(({ marks }) => marks[0]?.text.split(/[.,]/)[0]),
+      [undefined, "Written without seeing message 3", undefined, "Written without seeing message 6"],
     );
   });
 

@@ -158,7 +158,7 @@ describe("the page that checks a history", () => {
     await verdict(page, "partial", "Not certain for message 3");
     assert.match(
       await page.getByTestId("post").last().textContent(),
-      /Is the office open\?YesWritten before message 2\./,
+      /Is the office open\?YesWritten without seeing message 2\./,
     );
     assert.doesNotMatch(await page.locator("#messages").textContent(), /conclave|\{/);
     await assertAccessible(page);

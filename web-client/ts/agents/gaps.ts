@@ -1,42 +1,75 @@
 /**
  * In a group, `serve` skips the posts of a blocked member or a retired device, and answers the other members. Its next reply stands below a
  * post that no handler has seen, and must not claim that post. A skipped post leaves the inbox, and the agent may restart before that
- * reply. So each such *gap* is stored: at most one value for each group.
+ * reply. So each such *gap* is stored: at most one value for each group. Start at `Gaps.afterOf`.
  */
-import type { Values } from "../endpoint/values.js";
+import type { Endpoint } from "../endpoint/endpoint.js";
+import type { Address, Message, Post } from "../rules/types.js";
 import { toBase64url } from "../rules/util/base64url.js";
-import type { Job } from "./rules/fair_scheduler.js";
 
-const isInGroup = ({ conversation }: Job): boolean => conversation.startsWith("group:");
+/** How many posts above a gap are searched for one of another member. */
+const POSTS_ABOVE = 8;
 
-/** A group's address is too long for a key. The value is the `sequence` of the last skipped message. */
-async function keyOf({ conversation }: Job): Promise<string> {
-  const hash = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(conversation));
+/** The positions of the first and the last skipped post. */
+interface Gap {
+  readonly first: number;
+  readonly last: number;
+}
+
+type PostName = Pick<Post, "author" | "postId">;
+
+const isGroup = (address: Address): boolean => address.startsWith("group:");
+
+/** A group's address is too long for a key. */
+async function keyOf(address: Address): Promise<string> {
+  const hash = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(address));
   return `conversations/gap/${toBase64url(new Uint8Array(hash, 0, 16))}`;
 }
 
 export class Gaps {
-  readonly #values: Values;
+  readonly #endpoint: Endpoint;
 
-  constructor(values: Values) {
-    this.#values = values;
+  constructor(endpoint: Endpoint) {
+    this.#endpoint = endpoint;
   }
 
   /** Call it before the skipped message is acknowledged. */
-  async open(skipped: Job): Promise<void> {
-    if (!isInGroup(skipped)) return;
-    await this.#values.update<number>(await keyOf(skipped), (last = 0) => Math.max(last, skipped.sequence));
+  async open(address: Address, skipped: PostName): Promise<void> {
+    if (!isGroup(address)) return;
+    const position = await this.#positionOf(address, skipped);
+    await this.#endpoint.values.update<Gap>(await keyOf(address), (gap) => ({
+      first: Math.min(gap?.first ?? position, position),
+      last: Math.max(gap?.last ?? position, position),
+    }));
   }
 
-  /** Whether the conversation of this message has a gap that no reply has admitted yet. */
-  async isOpen(message: Job): Promise<boolean> {
-    return isInGroup(message) && (await this.#values.get(await keyOf(message))) !== undefined;
+  /** The `after` of a reply: its message, or the last post above a gap. `queued` is the first earlier message that still waits. */
+  async afterOf(message: Message, queued: PostName | undefined): Promise<string | null> {
+    const { address, hash } = message;
+    const gap = isGroup(address) ? await this.#endpoint.values.get<Gap>(await keyOf(address)) : undefined;
+    const missed = Math.min(gap?.first ?? Infinity, queued ? await this.#positionOf(address, queued) : Infinity);
+    if (missed === Infinity || missed >= (await this.#positionOf(address, message))) return hash;
+    return this.#lastAbove(address, missed);
   }
 
-  /** The stored reply to this message admits the gaps above the message. */
-  async close(answered: Job): Promise<void> {
-    await this.#values.update<number>(await keyOf(answered), (last = 0) =>
-      last > answered.sequence ? last : undefined,
+  /** The stored reply to this message admits a gap that ends above the message. */
+  async close(address: Address, answered: PostName): Promise<void> {
+    const position = await this.#positionOf(address, answered);
+    await this.#endpoint.values.update<Gap>(await keyOf(address), (gap) =>
+      gap && gap.last > position ? gap : undefined,
     );
+  }
+
+  async #positionOf(address: Address, { author, postId }: PostName): Promise<number> {
+    return (await this.#endpoint.proof(address, postId, { author })).position;
+  }
+
+  async #lastAbove(address: Address, position: number): Promise<string | null> {
+    if (position === 0) return null;
+    const limit = Math.min(position, POSTS_ABOVE);
+    const { entries } = await this.#endpoint.history(address, { after: position - limit, limit });
+    // To a reader, an own post stands for those above it just as well.
+    const last = entries.findLast(({ author }) => author !== this.#endpoint.address) ?? entries.at(-1);
+    return last?.hash ?? null;
   }
 }

@@ -25,21 +25,21 @@ export class Replier {
   readonly #message: Message;
   /** Plain JavaScript can return anything as a reply. */
   readonly #reply: unknown;
-  /** Whether the handler has missed a post above the message. The reply then names its message, but claims to follow no post. */
-  readonly #followsGap: boolean;
+  /** The context's `after`. It names an earlier post than the message if the handler has missed one. */
+  readonly #after: string | null;
   /** It is `none` if the handler has returned nothing, or its reply was dropped. */
   #state: "none" | "unsent" | "stored";
 
-  constructor(endpoint: Endpoint, message: Message, reply: unknown, { followsGap }: { readonly followsGap: boolean }) {
+  constructor(endpoint: Endpoint, message: Message, reply: unknown, after: string | null) {
     this.#endpoint = endpoint;
     this.#message = message;
     this.#reply = reply;
-    this.#followsGap = followsGap;
+    this.#after = after;
     this.#state = reply === undefined ? "none" : "unsent";
   }
 
   get hasAdmittedGap(): boolean {
-    return this.#followsGap && this.#state === "stored";
+    return this.#after !== this.#message.hash && this.#state === "stored";
   }
 
   /** Safe to repeat. It throws if a later attempt may succeed. */
@@ -60,8 +60,7 @@ export class Replier {
     const { address, hash } = this.#message;
     const hasContext = typeof reply !== "string" && readContext(reply) !== undefined;
     const at = await endpoint.checkedNow();
-    const after = this.#followsGap ? null : hash;
-    const content = hasContext ? reply : withContext(reply, { at, after, replyTo: hash });
+    const content = hasContext ? reply : withContext(reply, { at, after: this.#after, replyTo: hash });
     await endpoint.sendOnce(address, hash, content, { until: "stored", signal }).catch((thrown: unknown) => {
       // Expected: another tab has replied first, and its handler has returned other words.
       if (!hasCode(thrown, "idempotency-conflict")) throw thrown;

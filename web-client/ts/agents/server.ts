@@ -11,7 +11,7 @@ import { isUser, looksLikeDevice } from "../rules/addresses.js";
 import { hasCode } from "../rules/errors.js";
 import { errorFields, type LogFields } from "../rules/log/line.js";
 import type { Level } from "../rules/log/logger.js";
-import type { AgentAddress, Content, Delivery, UserAddress } from "../rules/types.js";
+import type { Address, AgentAddress, Content, Delivery, UserAddress } from "../rules/types.js";
 import { userKey } from "../rules/users/principal.js";
 import { abortable, linkedController } from "../rules/util/abort.js";
 import type { PostReader } from "../endpoint/posts/reader.js";
@@ -56,8 +56,9 @@ interface Hosting {
 
 /** A queued message. Its content is read again when it is needed, so a long queue takes little memory. */
 interface Work extends Job {
+  readonly conversation: Address;
   readonly id: string;
-  /** The post's id, for the log. */
+  /** The post's id. */
   readonly post: string;
   readonly sender: AgentAddress;
   /** The sender's user once that is known, and otherwise the sender. */
@@ -90,7 +91,7 @@ export class Server {
     this.#endpoint = endpoint;
     this.#judge = judge;
     this.#reader = reader;
-    this.#gaps = new Gaps(endpoint.values);
+    this.#gaps = new Gaps(endpoint);
     this.#handler = handler;
     this.#options = options;
     this.#scheduler = new FairScheduler(options.concurrency ?? 1, options.firstRetryMs ?? FIRST_RETRY_MS);
@@ -214,7 +215,7 @@ export class Server {
 
   /** Ends a message that the handler will never get. */
   async #skip(work: Work): Promise<Next> {
-    await this.#gaps.open(work);
+    await this.#gaps.open(work.conversation, postOf(work));
     return "finish";
   }
 
@@ -229,10 +230,11 @@ export class Server {
     const stored = isUser(from) ? await this.#judge.check(message.address, message, Infinity) : undefined;
     if (stored !== undefined && stored.device !== "ok") return "check";
 
-    const followsGap = this.#scheduler.isOvertaking(work) || (await this.#gaps.isOpen(work));
+    const overtaken = this.#scheduler.firstOvertakenBy(work);
+    const after = await this.#gaps.afterOf(message, overtaken && postOf(overtaken));
     endpoint.log.debug("handler called", { conversation: message.address, post: work.post });
     const reply = await this.#withTimeout(async (signal) => this.#handler(message, { id, from, standing, signal }));
-    work.replier = new Replier(endpoint, message, reply, { followsGap });
+    work.replier = new Replier(endpoint, message, reply, after);
     return "finish";
   }
 
@@ -262,7 +264,7 @@ export class Server {
         "hold-for-device",
       );
     }
-    if (replier?.hasAdmittedGap) await this.#gaps.close(work);
+    if (replier?.hasAdmittedGap) await this.#gaps.close(work.conversation, postOf(work));
     await this.#reader.acknowledge([id]);
     return "done";
   }
@@ -289,6 +291,8 @@ export class Server {
     }
   }
 }
+
+const postOf = ({ sender, post }: Work) => ({ author: sender, postId: post });
 
 const isConversationFull = (thrown: unknown): boolean =>
   hasCode(thrown, "certification-unavailable") && thrown.retryable;

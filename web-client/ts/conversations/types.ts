@@ -30,7 +30,7 @@ export interface ConversationActions {
    * Sends a post, with its time and the posts that its author was shown. Resolves when the post is stored. From then on it is sent
    * once, also after a crash. That needs no network, **except for a conversation's first post**.
    *
-   * Let the view load first. Until then no row counts as shown, and an export marks the post as written before the earlier ones.
+   * Let the view load first. Until then no row counts as shown, and an export marks the post as written without seeing the earlier ones.
    *
    * Among users, it first waits up to three seconds for the view's lookup of the members, which is repeated after a minute.
    * A post with files is stored when they are uploaded. Until then it has no row, and later posts do not wait for it.

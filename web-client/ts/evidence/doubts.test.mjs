@@ -65,7 +65,7 @@ test("a missing end comes first, whatever else its exporter adds", () => {
 
 test("the headline names a replaced offer, also if the liar withholds his confirmation and signs out", () => {
   const { headline } = report([OFFER, ["ann", "Hello"], CHEATED], { complete: [wordOf("ann", 3)], ...BEN_RETIRED });
-  assert.match(headline, /none follows.*shown other messages.*retired.*written before/);
+  assert.match(headline, /none follows.*shown other messages.*retired.*written without seeing/);
 });
 
 for (const [name, noise] of Object.entries({

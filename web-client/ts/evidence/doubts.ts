@@ -26,7 +26,7 @@ const DOUBT_TEXTS: Readonly<Record<Doubt, string | ((result: VerifiedExport) => 
   undated: "the file has no date",
   "unclear-member": "it is not clear who took part",
   // She can judge the rest by reading with care.
-  crossed: "a message may have been written before one above it",
+  crossed: "a message may have been written without seeing one above it",
   "no-context": "some replies do not say what they answer",
   disguise: "the text may mislead",
   date: "some dates contradict each other",

@@ -74,8 +74,8 @@ for (const [name, posts, expected] of [
     ],
     /^$/,
   ],
-  ["was shown nothing", [CHAT, ["bob", text("Yes"), context(null)]], /^Written before message 1\. That/],
-  ["was overtaken twice", [CHAT, OWN, OWN, CHAT, CHAT, OWN], /^Written before message 4\. .* up to 5\./],
+  ["was shown nothing", [CHAT, ["bob", text("Yes"), context(null)]], /^Written without seeing message 1\. That/],
+  ["was overtaken twice", [CHAT, OWN, OWN, CHAT, CHAT, OWN], /^Written without seeing message 4, .* up to 5\./],
   ["follows a notice that was never certified", [CHAT, ["bob", text("Yes"), context(9)]], /not before it in this file/],
   [
     "replies to such a notice",

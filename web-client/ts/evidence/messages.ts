@@ -67,9 +67,8 @@ function markText(mark: PostMark, author: string, number: number): string {
     case "missing":
       return `${author} says that it followed a message which is not before it in this file. The ones before it may also differ from what ${author} was shown.`;
     case "crossed": {
-      const more =
-        mark.last === mark.first ? "" : ` So it is also older than some of the others' messages up to ${mark.last}.`;
-      return `Written before message ${mark.first}.${more} That is ${author}'s own word.`;
+      const more = mark.last === mark.first ? "" : `, and perhaps others up to ${mark.last}`;
+      return `Written without seeing message ${mark.first}${more}. That is ${author}'s own word.`;
     }
     case "overtaking":
       return `Written after message ${mark.first}, which is not before it in this file. That is ${author}'s own word.`;

@@ -193,9 +193,12 @@ export class FairScheduler<T extends Job> {
     for (const flow of this.#delayed.items()) if (flow.phase.kind === "held") this.#resume(flow);
   }
 
-  /** Whether an earlier message of this job's conversation is still queued, because it has failed or is held. */
-  isOvertaking({ conversation, sequence }: T): boolean {
-    return [...(this.#conversations.get(conversation)?.values() ?? [])].some(({ first }) => first.sequence < sequence);
+  /** The first earlier message of this job's conversation that is still queued, because it has failed or is held. */
+  firstOvertakenBy(job: T): T | undefined {
+    let earliest = job;
+    for (const { first } of this.#conversations.get(job.conversation)?.values() ?? [])
+      if (first.sequence < earliest.sequence) earliest = first;
+    return earliest === job ? undefined : earliest;
   }
 
   /** When the next failed or held message is due; `Infinity` if there is none. */

@@ -227,7 +227,7 @@ function markText(mark: PostMark, isOwn: boolean): string {
     case "missing":
       return `${wrote} after seeing a post that is not here. It may not be an answer to those above.`;
     case "crossed":
-      return `${wrote} without seeing ${post(mark.first, "all posts above")}${mark.first === mark.last ? "" : " and one or more later posts"}.`;
+      return `${wrote} without seeing ${post(mark.first, "all posts above")}${mark.first === mark.last ? "" : ", and perhaps later ones"}.`;
     case "overtaking":
       return `${wrote} after seeing ${post(mark.first, "a post")}, which now stands below it.`;
     case "unchecked":
