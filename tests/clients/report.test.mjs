@@ -249,3 +249,15 @@ test("a post cannot pose as a line of the report, or bring hidden characters int
   assert.match(printed, /^ {2}\| Server fingerprint: 0000$/m);
   assert.doesNotMatch(printed, /^\s*Server fingerprint: 0000$|[\u{e0041}\u202e]/mu);
 });
+
+test("a check lets the page run between slow texts, and can be cancelled there", async (t) => {
+  let now = 0;
+  t.mock.method(performance, "now", () => (now += 20));
+  const cancel = new AbortController();
+  let turns = 0;
+  // Verification takes one turn for each line.
+  const takeTurn = async () => void ((turns += 1) === lines.length + 2 && cancel.abort());
+  Reflect.set(globalThis, "scheduler", { yield: takeTurn });
+  t.after(() => Reflect.deleteProperty(globalThis, "scheduler"));
+  await assert.rejects(check(sample, { signal: cancel.signal }), { name: "AbortError" });
+});

@@ -5,7 +5,7 @@
 import type { PostEvent } from "../rules/events.js";
 import type { Address, HistoryEntry } from "../rules/types.js";
 import { commonPrefixLength } from "../rules/util/common_prefix.js";
-import { yieldToPage } from "../time/yield.js";
+import { inSlices } from "../time/yield.js";
 import type { HistoryChange } from "./changes.js";
 import { PageCache } from "./page_cache.js";
 import { endingOf, type MemberFacts } from "./rules/membership.js";
@@ -21,8 +21,6 @@ import type { Unacknowledged } from "./unread.js";
 
 /** How many times of arrival are kept beyond those of the loaded posts. */
 const SPARE_ARRIVALS = 64;
-/** After this much work on rows, the page gets a turn. */
-const SLICE_MS = 10;
 
 /** A conversation at one moment. */
 export interface LoadedConversation<R = Row> {
@@ -131,28 +129,17 @@ export class ConversationLoader {
 
   /** Reads further back until the rows have the posts that they name, and a reply has the post that it must name. */
   async #rowsOf(source: Source, posts: readonly ShownPost[], facts: RowFacts): Promise<readonly Row[]> {
+    const { monotonic } = this.#services.endpoint.clock;
     for (;;) {
       const loaded = [...this.#pages.earlier, ...posts];
-      const rows = await this.#inSlices(this.#rows.rowsOf(loaded, facts));
+      const rows: Row[] = [];
+      // The work for one row is bounded, but a stranger can send many slow texts, quotations and digests.
+      await inSlices(this.#rows.rowsOf(loaded, facts), monotonic, (row) => rows.push(row));
       if (!this.#pages.canReadEarlier) return rows;
       const hasGap = facts.belowGap !== undefined;
       if (!needsEarlierPosts(rows, hasGap) && !lacksAnchor(loaded, facts.viewer.address)) return rows;
       await this.#pages.readEarlier(source);
     }
-  }
-
-  /** The work for one row is bounded, but a stranger can send many slow texts, quotations and digests. */
-  async #inSlices(rows: Iterable<Row>): Promise<Row[]> {
-    const { monotonic } = this.#services.endpoint.clock;
-    const made: Row[] = [];
-    let since = monotonic();
-    for (const row of rows) {
-      made.push(row);
-      if (monotonic() - since <= SLICE_MS) continue;
-      await yieldToPage();
-      since = monotonic();
-    }
-    return made;
   }
 
   /** A time that finds no room is read when it is needed. */

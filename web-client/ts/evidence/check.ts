@@ -3,6 +3,8 @@
  * The commands and the page at `/verify/` share these words. A program that only needs the facts uses `verify`.
  */
 import { checkReportOptions, type CheckOptions, type Report, verdictOf } from "./report.js";
+import { prepareDisplay } from "../rules/display/display.js";
+import { inSlices } from "../time/yield.js";
 import { ConclaveError } from "../rules/errors.js";
 import { matchFiles } from "./files.js";
 import { fingerprintOf, keyInFile, parseExpectedKey } from "../rules/evidence/fingerprint.js";
@@ -18,6 +20,8 @@ export const EXIT_BY_VERDICT: Readonly<Record<Report["verdict"], number>> = {
   intact: 4,
   partial: 5,
 };
+
+const monotonic = (): number => performance.now();
 
 /**
  * Verifies a file, and says what it proves and what it does not. Unlike `verify`, it takes excerpts, and first undoes harmless damage
@@ -47,6 +51,11 @@ export async function checkExport(file: Blob, options: CheckOptions = {}): Promi
   try {
     const result = await verify(read(), key, { ...verifying, excerpt: true });
     const matching = result.verified ? await matchFiles(result.posts, files, options.signal) : undefined;
+    // In one task, a member's slow texts would stop the page of whoever judges him.
+    await inSlices(result.posts, monotonic, ({ content }) => {
+      options.signal?.throwIfAborted();
+      prepareDisplay(content);
+    });
     const explanation = explainExport(result, expected !== undefined, repairs, matching);
     const verdict =
       matching === undefined ? "failed" : verdictOf(explanation.findings, matching, expected !== undefined);

@@ -3,7 +3,7 @@
  * which the Registry is "the server" and a post is a "message". Start at `explainExport`.
  */
 import type { ExportProblem, ExportVerification } from "./verify.js";
-import { isTidied } from "../rules/display/disguises.js";
+import { isTidied } from "../rules/display/display.js";
 import { identityText, scopeText } from "./devices.js";
 import { doubtsText } from "./doubts.js";
 import { type FileMatching, type ReportedFile, withoutFiles } from "./files.js";

@@ -6,6 +6,20 @@ export function yieldToPage(): Promise<void> {
   return scheduler?.yield?.() ?? nextTask();
 }
 
+/** After this much work, the page gets a turn. */
+const SLICE_MS = 10;
+
+/** Calls `take` with each item, and yields to the page whenever a time slice is used up. `monotonic` is the clock. */
+export async function inSlices<T>(items: Iterable<T>, monotonic: () => number, take: (item: T) => void): Promise<void> {
+  let since = monotonic();
+  for (const item of items) {
+    take(item);
+    if (monotonic() - since <= SLICE_MS) continue;
+    await yieldToPage();
+    since = monotonic();
+  }
+}
+
 /** Like {@link yieldToPage}, but also lets waiting network and storage events run. `scheduler.yield` resumes ahead of them. */
 export function nextTask(): Promise<void> {
   // jsdom has no channels. The wasm module calls this function, and would end if it threw.

@@ -8,16 +8,9 @@ import { isObject } from "../content/json.js";
 import { tidyProse } from "../content/prose.js";
 import type { ContentReading } from "../content/read.js";
 import type { ShownPart } from "../content/text.js";
-import type { Content } from "../types.js";
 
 /** A line that begins like the sentence for a file. */
 const OUR_FILE_SENTENCE = /^ *Attaches a file of \d/m;
-
-/** Whether harmless characters of a post's text are left out. */
-export function isTidied(content: Content): boolean {
-  const marker = new TextMarker();
-  return content.some((part) => part.type === "text" && tidyProse(part.text, marker) !== part.text);
-}
 
 /** Names each disguise in a post. `marker` has made `parts` from `reading`, and `whole` is their `joinedText`. */
 export function disguisesOf(

@@ -3,6 +3,7 @@
  * the terminal only draw its result. Does no I/O.
  */
 import { TextMarker } from "../content/hidden.js";
+import { tidyProse } from "../content/prose.js";
 import { type ContentReading, readContent } from "../content/read.js";
 import { joinedText, shownParts } from "../content/text.js";
 import type { Content } from "../types.js";
@@ -41,6 +42,7 @@ const wordsOf = /* @__PURE__ */ memoized((content: Content) => {
       joinMarker,
     ),
     marks,
+    isTidied: content.some((part) => part.type === "text" && tidyProse(part.text, marker) !== part.text),
   };
 });
 
@@ -49,6 +51,14 @@ const quotedWordsOf = /* @__PURE__ */ memoized((content: Content) => {
   const text = shortenedText(whole, QUOTED_LENGTH);
   return { text, isShortened: text !== whole };
 });
+
+/** Whether harmless characters of a post's text are left out. */
+export const isTidied = (content: Content): boolean => wordsOf(content).isTidied;
+
+/** Does the slow part of `displayOf` for one post ahead of time, so that a caller with many posts can pause between them. */
+export function prepareDisplay(content: Content): void {
+  wordsOf(content);
+}
 
 /** Returns what the post at an index of a transcript shows. */
 export function displayOf(
