@@ -123,6 +123,8 @@ function assertPage(page, post, { parts, quotation, marks }) {
     drawn.map((part) => ({ [kindOf(part)]: wordsOf(part.textContent) })),
     parts,
   );
+  // Direction marks are judged for this layout.
+  for (const text of post.querySelectorAll(page.parts.text)) assert.equal(text.getAttribute("dir"), "auto");
   const quoted = post.querySelector(page.quotation)?.textContent;
   if (quotation) assertQuotes(quoted, quotation);
   else assert.equal(quoted, undefined);

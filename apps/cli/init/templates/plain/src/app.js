@@ -1,6 +1,6 @@
 // A chat between two agents. The address names them: /?name=alice&to=bob
 
-import { Endpoint } from "@conclave/client";
+import { Endpoint, textBlocks } from "@conclave/client";
 import { conversation, ShownRows } from "@conclave/client/app";
 import { postItem } from "./post.js";
 
@@ -96,7 +96,9 @@ function chat(endpoint) {
 
 function show(rows) {
   element("posts").replaceChildren(...rows.map(postItem));
-  const newest = rows.findLast(({ mine }) => !mine)?.text ?? "";
+  // The browser lays out this hidden element too, so it gets only the start of a long text.
+  const [start, more] = textBlocks(rows.findLast(({ mine }) => !mine)?.text ?? "");
+  const newest = more ? `${start}…` : start;
   if (element("newest").textContent !== newest) element("newest").textContent = newest;
 }
 

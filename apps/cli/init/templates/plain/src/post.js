@@ -43,7 +43,7 @@ export function postItem(row) {
     `${mine ? "mine" : "theirs"} ${status}`,
     row.followsGap && make("mark", "", "Posts are missing above. If you write now, your post will be marked."),
     row.quotation && quote(row.quotation),
-    ...row.parts.map(({ kind, text }) => make("div", kind, ...blocksOf(text))),
+    ...row.parts.map(({ kind, text }) => Object.assign(make("div", kind, ...blocksOf(text)), { dir: "auto" })),
     ...row.marks.map(({ kind }) => make("mark", kind, MARKS[kind])),
     row.isRetired && make("mark", "retired", "This came from a retired or suspended device."),
     make("small", "", [nameOf(author), time, entry && `#${entry.position + 1}`, state].filter(Boolean).join(" · ")),
