@@ -1,6 +1,6 @@
 /**
- * What a person sees must be what an export proves. So `displayOf` alone says what a post shows, and the chat, the list, the report and
- * the terminal only draw its result. Does no I/O.
+ * What a person sees must be what an export proves. So `displayOf` alone says what a post shows, and the chat, the report and
+ * the terminal only draw its result. A list draws `excerptOf`, which applies the same rules to a post's start. Does no I/O.
  */
 import { TextMarker } from "../content/hidden.js";
 import { tidyProse } from "../content/prose.js";
