@@ -98,12 +98,27 @@ test("a notice that was read stays read when it is certified", async () => {
   await until("the acknowledgment", async () => (await Array.fromAsync(back.inbox())).length === 0);
 });
 
+test("a file is sent under the name that its author is shown, so a colon or a long name costs no mark", async () => {
+  const clerk = await open("clerk");
+  const notary = await open("notary");
+  const view = watched(conversation(clerk, notary.address));
+  const names = ["Minutes 10:30.txt", `${"合同".repeat(40)}.pdf`];
+  await view.send("honest", { files: names.map((name) => new File(["x"], name)) });
+  await view.send("false", { files: [new File(["x"], "offer.pdf.exe")] });
+  const { rows } = await view.shows("honest certified", "false certified");
+  assert.deepEqual(
+    rows.map(({ marks }) => marks),
+    [[], [{ kind: "disguise", disguise: "file-name" }]],
+  );
+});
+
 test("a post that is invalid, or for nobody, is refused and leaves no row", async () => {
   const erin = await open("erin");
   const nobody = conversation(erin, "agent:nobody");
   for (const content of ["x".repeat(32_768), [], [{ type: "text" }]])
     await assert.rejects(nobody.send(content), { name: "ConclaveError", code: "content-invalid" });
-  await assert.rejects(nobody.send("hello", { file: 1 }), { code: "invalid-options" });
+  for (const options of [{ file: 1 }, { replyTo: "a hash in place of its row" }])
+    await assert.rejects(nobody.send("hello", options), { code: "invalid-options" });
   await assert.rejects(nobody.send("hello"), { code: "unknown-agent", message: /nobody/ });
   assert.deepEqual((await nobody.load()).rows, []);
   assert.deepEqual(await linesOf(erin), []);

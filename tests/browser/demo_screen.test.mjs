@@ -147,10 +147,13 @@ describe("a chat on a small phone", () => {
   test("a file is saved under the name on its card, and the list keeps its ending in sight", async () => {
     const files = [
       new File(["x"], "contract", { type: "application/pdf" }),
+      new File(["x"], "quote\u202efdp.txt"),
       new File(["x"], "~5%  off.txt~", { type: "only/3-million" }),
       new File(["x"], `${"契".repeat(83)}_1.executed-copy.pdf`),
     ];
-    const page = await pageWith("saver", (writer) => Promise.all(files.map(async (one) => [await writer.attach(one)])));
+    const page = await pageWith("saver", (writer) =>
+      Promise.all(files.map(async (one) => [await writer.attach(one, { name: one.name })])),
+    );
     await page.getByText("only/3-million").waitFor();
     for (const card of await page.locator(".conclave-attachment").all()) {
       const [download] = await Promise.all([page.waitForEvent("download"), card.getByRole("button").click()]);

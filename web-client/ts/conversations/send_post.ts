@@ -54,6 +54,7 @@ export function sendPost(
     const { shown = lastShown, replyTo, signal, onProgress } = options;
     if (isBlob(options.files)) throw invalidOptions("`files` is a list, such as `[file]`");
     if (!Array.isArray(shown)) throw invalidOptions("`shown` is a list of rows");
+    if (replyTo && replyTo.hash === undefined) throw invalidOptions("`replyTo` is a row, not its hash");
     const files = Array.from(options.files ?? []);
     const body = [...bodyOf(content, files.length > 0)];
     const seen = contextOfShown(shown, endpoint.address, earlier);

@@ -48,7 +48,7 @@ export interface DownloadOptions {
 
 /** How to attach a file. */
 export interface AttachOptions extends DownloadOptions {
-  /** The name that the members see, of 1 to 255 characters. By default the name of a `File`, or else `file`. */
+  /** The name that the members see, of 1 to 255 characters. By default the `safeFileName` of a `File`, or else `file`. */
   readonly name?: string | undefined;
 }
 

@@ -2,13 +2,17 @@
 import { ConclaveError } from "../errors.js";
 import { describeError } from "../util/foreign_error.js";
 import { isMediaType } from "./fields.js";
+import { safeFileName } from "./file_name.js";
 import type { FilePart } from "./read.js";
 import type { Bytes } from "../util/bytes.js";
 
 export const UNKNOWN_TYPE = "application/octet-stream";
 
-/** The name and the type that a post gives a file. */
-export function labelOf(blob: Blob, name = (blob as Partial<File>).name || "file"): Pick<FilePart, "name" | "type"> {
+/** The name and the type that a post gives a file. Readers mark a name that they must change, so an honest author changes it first. */
+export function labelOf(
+  blob: Blob,
+  name = safeFileName((blob as Partial<File>).name || ""),
+): Pick<FilePart, "name" | "type"> {
   return { name, type: blob.type.split(";", 1).find(isMediaType) ?? UNKNOWN_TYPE };
 }
 
