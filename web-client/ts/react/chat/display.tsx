@@ -19,6 +19,11 @@ const MARK_CLASSES: Record<PostMark["kind"], string> = {
   "no-context": "conclave-hint",
 };
 
+/** After an absence, the newest posts are shown first, and nothing can be compared until the others have come. */
+function classOf(kind: PostMark["kind"], { status }: Row): string {
+  return kind === "unchecked" && status !== "certified" ? "conclave-hint" : MARK_CLASSES[kind];
+}
+
 interface DisplayProps {
   readonly row: Row;
   readonly members: readonly { readonly agent: AgentAddress; readonly party: Party; readonly isOwn: boolean }[];
@@ -57,7 +62,7 @@ export function Display(props: DisplayProps): ReactNode {
         <Parts key={row.hash} parts={row.parts} show={show} />
       </div>
       {Array.from(marks, ([text, kind]) => (
-        <p key={text} className={MARK_CLASSES[kind]} data-mark={kind}>
+        <p key={text} className={classOf(kind, row)} data-mark={kind}>
           {text}
         </p>
       ))}

@@ -121,7 +121,7 @@ const FRAME = `
 }
 .conclave-notice > p { flex: 1 12rem; overflow: hidden; }
 .conclave-notice:is([data-kind="error"], [data-kind="changedKey"], [data-kind="contradicted"]) { --_tone: var(--_danger); }
-.conclave-notice:is([data-kind="ended"], [data-kind="elsewhere"], [data-kind="opening"], [data-kind="awaited"]) { --_tone: var(--_quiet); }
+.conclave-notice:is([data-kind="ended"], [data-kind="elsewhere"], [data-kind="opening"], [data-kind="belowGap"], [data-kind="awaited"]) { --_tone: var(--_quiet); }
 `;
 
 const POSTS = `
@@ -193,7 +193,7 @@ const POSTS = `
 
 .conclave-chat .conclave-aside { margin-block: 0.75rem; color: var(--_quiet); font-size: 0.8125rem; text-align: center; }
 .conclave-chat .conclave-first-new { display: flex; gap: 0.5rem; align-items: center; margin-top: 0.5rem; color: var(--_danger); font-size: 0.75rem; font-weight: 600; }
-.conclave-chat .conclave-gap { display: flex; gap: 0.5rem; align-items: center; margin-block: 0.75rem; color: var(--_warning); font-size: 0.8125rem; }
+.conclave-chat .conclave-gap { display: flex; gap: 0.5rem; align-items: center; margin-block: 0.75rem; color: var(--_quiet); font-size: 0.8125rem; }
 .conclave-gap::before, .conclave-gap::after { content: ""; flex: 1; border-top: 1px dashed; }
 .conclave-first-new::before { content: ""; flex: 1; border-top: 1px solid; }
 

@@ -270,7 +270,7 @@ export const CHAT_WORDS: ChatWords = {
     "The conversation begins here. The members sign and keep each post. Once it is certified, nobody can edit or delete it.",
   older: "Show older posts",
   firstNew: "New",
-  gap: "Posts are missing here",
+  gap: "More posts may appear here",
   newPosts: (count) => (count === 1 ? "1 new post" : `${count} new posts`),
 
   sending: "Sending",
@@ -343,5 +343,5 @@ export const CHAT_WORDS: ChatWords = {
   showNewest: "Show the newest",
   contradicted:
     "Posts above have changed since you saw them. Read them again. Your next post will be marked, because it may answer the earlier ones.",
-  belowGap: "Some posts above are not shown yet. If you write now, your post will be marked as written without them.",
+  belowGap: "More posts may still appear above. If you write before they do, your post will be marked.",
 };

@@ -41,7 +41,7 @@ export function postItem(row) {
   return make(
     "li",
     `${mine ? "mine" : "theirs"} ${status}`,
-    row.followsGap && make("mark", "", "Posts are missing above. If you write now, your post will be marked."),
+    row.followsGap && make("mark", "", "More posts may still appear above. If you write before they do, your post will be marked."),
     row.quotation && quote(row.quotation),
     ...row.parts.map(({ kind, text }) => Object.assign(make("div", kind, ...blocksOf(text)), { dir: "auto" })),
     ...row.marks.map(({ kind }) => make("mark", kind, MARKS[kind])),
