@@ -9,7 +9,7 @@ const WINDOW = { viewport: { width: 360, height: 1400 }, deviceScaleFactor: 2, l
 const MARGIN = 11;
 
 /** Two pictures that stand side by side have this height, so that they line up. Choose it so that neither ends inside a line of text. */
-const HEIGHT = 648;
+const HEIGHT = 680;
 
 /** Writes the band of the page that begins with `element`. Playwright itself cannot write WebP. */
 async function takePicture(name, element, margin = MARGIN) {
