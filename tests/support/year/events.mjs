@@ -43,7 +43,7 @@ export function shopWrites({ shop }, { to, which, count }) {
   if (process) void shop.write(process, to, count);
 }
 
-function restart({ shop }, { downMs, isCrash }) {
+export function restart({ shop }, { downMs, isCrash }) {
   shop.downMs = downMs;
   for (const process of shop.running) void (isCrash ? process.crash() : process.close());
 }

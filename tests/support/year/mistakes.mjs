@@ -80,7 +80,7 @@ export const MISTAKES = {
     right: "await barFirstPosts(agent, erasure);",
     wrong: "",
     foundBy: "an erased user stays erased",
-    seed: 48,
+    seed: 26,
   },
   "a-groups-reply-goes-to-the-author": {
     file: "web-client/ts/agents/reply.ts",

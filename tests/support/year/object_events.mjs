@@ -3,7 +3,8 @@
 
 import * as fc from "fast-check";
 import { SOON } from "./checkers.mjs";
-import { deviceOf, disturbance, disturbReplies, holdReply, shopWrites, writeToShop } from "./events.mjs";
+import { deviceOf, disturbance, disturbReplies, holdReply, restart, shopWrites, writeToShop } from "./events.mjs";
+import { SECOND } from "./scheduler.mjs";
 
 /** The work that an erasure or a successor may interrupt. */
 const WORK = {
@@ -21,6 +22,13 @@ const WORK = {
     writeToShop(world, device);
     const hasArrived = () => world.shop.engine.inbox.values().some(({ post }) => post.author === device.address);
     for (let ms = 0; ms < SOON && !hasArrived(); ms += 10) await world.time.advance(10);
+  },
+
+  /** A new device writes while the shop is down, so its first post still waits at the backend. */
+  async writeFirstPost(world, { user }) {
+    restart(world, { downMs: SOON, isCrash: false });
+    writeToShop(world, world.addDevice(user));
+    await world.pass(3 * SECOND);
   },
 
   disturbReplies,
