@@ -90,3 +90,48 @@ test("a block ends with its line, or else with a sentence", () => {
   assert.deepEqual(textBlocks(lines.join("")), lines);
   for (const block of textBlocks("Pay 5 000 000 to Ann. ".repeat(300))) assert.match(block, /^Pay.*Ann\. $/);
 });
+
+const AMOUNTS = ["15000000", "15 000 000", "15,000,000.50", "-15"];
+
+test("no padding makes a block end inside a number", () => {
+  for (const amount of AMOUNTS) {
+    for (let padding = 985; padding < 1_000; padding++) {
+      const blocks = textBlocks(`${"_".repeat(padding)}${amount}${"_".repeat(2_000)}`);
+      assert.ok(
+        blocks.some((block) => block.includes(amount)),
+        `${amount} after ${padding}`,
+      );
+    }
+  }
+});
+
+function quotationOf(content) {
+  const hash = `pit_${"1".repeat(43)}`;
+  const reply = [text("Yes"), data({ conclave: "context", at: 1, after: hash, replyTo: hash })];
+  const posts = [
+    { author: "agent:ben", hash, content },
+    { author: "agent:ann", hash: "pit_2", content: reply },
+  ];
+  return displayOf(new Transcript().update(posts), 1, () => "active").quotation.text;
+}
+
+test("a quotation and an excerpt have all of a number, or none of it", () => {
+  for (const [shorten, length] of [
+    [quotationOf, 400],
+    [excerptText, 200],
+  ]) {
+    for (const amount of AMOUNTS) {
+      for (let padding = length - 16; padding < length; padding++) {
+        const start = shorten([text(`${"a".repeat(padding)} ${amount} in all, as we agreed`)]);
+        assert.ok(start.includes(amount) || !/\d/.test(start), start.slice(-20));
+      }
+    }
+  }
+});
+
+test("a quotation has all of a file's name, or none of it", () => {
+  for (let padding = 290; padding < 400; padding++) {
+    const quoted = quotationOf([text("a".repeat(padding)), filePart("contract.pdf.exe"), text("Please sign")]);
+    assert.equal(quoted.includes('"c'), quoted.includes('"contract.pdf.exe"'), quoted.slice(-30));
+  }
+});

@@ -5,7 +5,7 @@
 import { TextMarker } from "../content/hidden.js";
 import { tidyProse } from "../content/prose.js";
 import { type ContentReading, readContent } from "../content/read.js";
-import { joinedText, shownParts } from "../content/text.js";
+import { joinedText, type ShownPart, shownParts } from "../content/text.js";
 import type { Content } from "../types.js";
 import { memoized } from "../util/memoized.js";
 import { disguisesOf } from "./disguises.js";
@@ -46,9 +46,21 @@ const wordsOf = /* @__PURE__ */ memoized((content: Content) => {
   };
 });
 
+/** A quotation that would end in the sentence for a file has all of it. Otherwise "contract.pdf.exe" could be quoted as "contract.pdf…". */
+function quotedLengthOf(whole: string, parts: readonly ShownPart[]): number {
+  const cut = Array.from(whole.slice(0, 2 * QUOTED_LENGTH))
+    .slice(0, QUOTED_LENGTH)
+    .join("").length;
+  const ends = parts.map(({ kind, text }) => {
+    const start = kind === "file" ? whole.lastIndexOf(text, cut - 1) : -1;
+    return start < 0 ? cut : start + text.length;
+  });
+  return Array.from(whole.slice(0, Math.max(cut, ...ends))).length;
+}
+
 const quotedWordsOf = /* @__PURE__ */ memoized((content: Content) => {
-  const { whole } = wordsOf(content);
-  const text = shortenedText(whole, QUOTED_LENGTH);
+  const { whole, parts } = wordsOf(content);
+  const text = shortenedText(whole, quotedLengthOf(whole, parts));
   return { text, isShortened: text !== whole };
 });
 

@@ -3,6 +3,7 @@
  * *excerpt*: the post is cut first, and only its start goes through the rules for text. Does no I/O. Start at `excerptOf`.
  */
 import { EMBEDDING } from "../content/bidi.js";
+import { OUTSIDE_NUMBER } from "../content/blocks.js";
 import { DIRECTION_CONTROLS } from "../content/direction.js";
 import { markHidden } from "../content/hidden.js";
 import { readContext, readFile } from "../content/read.js";
@@ -18,6 +19,10 @@ const CONTROLS = /* @__PURE__ */ new RegExp(`[${DIRECTION_CONTROLS}${EMBEDDING}]
 /** Invisible characters that are harmless only before what a cut takes away. */
 const LOOSE_END = /(?:[\r\xad\u{e0020}-\u{e007e}]|\u200c|\u200d){1,6}$/u;
 
+const CLEAN_CUT = /* @__PURE__ */ new RegExp(OUTSIDE_NUMBER, "uy");
+/** A longer run of digits is no amount, and is cut like any text. */
+const NUMBER_LENGTH_MAX = 40;
+
 /** The start of a post, ready to show. It has no marks, so never let a person answer it alone. */
 export interface PostExcerpt {
   /** The `text` of the post's row, without direction marks. After 200 characters or 12 parts, it ends with "…". */
@@ -26,12 +31,23 @@ export interface PostExcerpt {
   readonly fileName: string | undefined;
 }
 
+/** Moves a cut back to the start of a number, so that "15 000" is never shown as "15". */
+function cutBeforeNumber(text: string, end: number): number {
+  for (let at = end; at > end - NUMBER_LENGTH_MAX; at--) {
+    CLEAN_CUT.lastIndex = at;
+    const found = CLEAN_CUT.exec(text);
+    if (found !== null) return found.index;
+  }
+  return end;
+}
+
 /** Returns the first characters of a text, with "…" if it has more. */
 function startOf(text: string, length: number): string {
   const start = Array.from(text.slice(0, 2 * length))
     .slice(0, length)
     .join("");
-  return start.length === text.length ? text : `${start.replace(LOOSE_END, "")}…`;
+  if (start.length === text.length) return text;
+  return `${text.slice(0, cutBeforeNumber(text, start.length)).replace(LOOSE_END, "")}…`;
 }
 
 /** Shortens a text that is ready to show. Its direction controls go if the cut makes them misleading. */

@@ -30,7 +30,7 @@ export interface Quotation {
   readonly author: AgentAddress;
   /** Counts from 1; `undefined` until the post is certified. */
   readonly number: number | undefined;
-  /** Its first 400 characters, ready to show. Show all of them. */
+  /** About its first 400 characters, ready to show. It ends inside no number and no file's name. Show all of it. */
   readonly text: string;
   /** Whether the post says more than `text`. Tell the reader. */
   readonly isShortened: boolean;
