@@ -161,6 +161,20 @@ test("among four, a yes that overtakes the announced posts is marked before and 
   assert.deepEqual(await ann.outcome(), marked("overtaking"));
 });
 
+test("among four, a yes is marked if a better offer was announced while she typed, and is never certified", async (t) => {
+  const { group, ben, ann } = await meet(t, "cem", "dora");
+  await ben.endpoint.send(group, post(LOWER_OFFER));
+  await ann.row(LOWER_OFFER, "certified");
+  const atFirstKey = ann.view.get().rows;
+  const [offer] = await ben.announce(group, [post(OFFER)]);
+  await ann.row(OFFER, "sent");
+  const { hash } = await ann.view.send(YES, { shown: atFirstKey });
+  await ann.row(YES, "certified");
+  await ben.certify(group, [{ ...offer, content: withContext("Thanks", { at: Date.now(), after: hash }) }]);
+  await ann.row("Thanks", "certified");
+  assert.deepEqual(await ann.outcome(), marked("missing"));
+});
+
 test("a yes that she writes below the gap of a preview is marked", async (t) => {
   const { group, ben, ann } = await meet(t, "cem", "dora");
   await ann.endpoint.settled({ quietMs: 0 });

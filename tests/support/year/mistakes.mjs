@@ -260,7 +260,7 @@ export const MISTAKES = {
   },
   "a-reply-may-overtake": {
     file: "web-client/ts/rules/display/order.ts",
-    right: ", ...overtaking(transcript, index, shown)",
+    right: ", ...overtaking(transcript, index, [...shown, ...later])",
     wrong: "",
     foundBy: "a reply's marks say whether it stands below what its author was shown",
     seed: 1,

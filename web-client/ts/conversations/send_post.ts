@@ -12,7 +12,7 @@ import { abortable } from "../rules/util/abort.js";
 import { isBlob } from "../rules/util/kinds.js";
 import { optionCheck } from "../rules/util/options.js";
 import type { Roster } from "./roster.js";
-import { contextOfShown } from "./rules/shown.js";
+import { contextOfLater, contextOfShown } from "./rules/shown.js";
 import type { Row } from "./rules/types.js";
 import type { ConversationSendOptions } from "./types.js";
 
@@ -58,6 +58,7 @@ export function sendPost(
     const files = Array.from(options.files ?? []);
     const body = [...bodyOf(content, files.length > 0)];
     const seen = contextOfShown(shown, endpoint.address, earlier);
+    const later = contextOfLater(shown, lastShown, endpoint.address);
     // Only this post waits for its files. Without files nothing is awaited, so posts keep the order of their calls.
     if (files.length > 0) {
       await abortable(roster.checkPosting(), signal);
@@ -67,7 +68,7 @@ export function sendPost(
     await abortable(roster.checkPosting(), signal);
     const at = await endpoint.checkedNow();
     signal?.throwIfAborted();
-    const post = withContext(body, { at, ...seen, ...(replyTo && { replyTo: replyTo.hash }) });
+    const post = withContext(body, { at, ...seen, ...later, ...(replyTo && { replyTo: replyTo.hash }) });
     // Without the signal: if the call rejected and the post were still stored, the person would send it twice.
     return endpoint.send(address, post, { until: "stored" });
   });

@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from "node:util";
 import * as fc from "fast-check";
 import { RowCache } from "./row_cache.ts";
 import { needsEarlierPosts } from "./rows.ts";
-import { contextOfShown, lacksAnchor } from "./shown.ts";
+import { contextOfLater, contextOfShown, lacksAnchor } from "./shown.ts";
 import { reportMessages } from "../../evidence/messages.ts";
 import { withContext } from "../../rules/content/context.ts";
 import { scaled } from "../../../../tests/support/scale.mjs";
@@ -83,6 +83,16 @@ test("a context names the last certified post of another member, and has a diges
   });
 });
 
+test("a yes is marked, whatever becomes of a post that was announced while she wrote", () => {
+  const shown = rowsOf(announced([THREE]));
+  const laterOf = (...posts) => contextOfLater(shown, rowsOf(announced([THREE, ...posts])), ANN);
+  const yes = post(ANN, "yes", { ...contextOfShown(shown, ANN), ...laterOf(FIVE) });
+  assert.deepEqual(marksOf(yes, [THREE, FIVE, yes]), ["crossed"]);
+  assert.deepEqual(marksOf(yes, [THREE, yes, FIVE]), ["overtaking"]);
+  assert.deepEqual(marksOf(yes, [THREE, yes]), ["missing"]);
+  assert.deepEqual(laterOf(post(ANN, "Wait")), {});
+});
+
 test("a yes below a failed post does not seem to answer the one before", () => {
   const members = [{ agent: BEN, device: "retired" }];
   const rows = rowsOf([...certified([THREE]), ...announced([FIVE])], { members });
@@ -112,6 +122,13 @@ test("a post in a preview is not called a replacement for what the gap lacks", (
 test("a reader who has dropped a notice does not call an honest post a replacement", () => {
   const yes = yesBelow([HELLO], [FIVE]);
   assert.deepEqual(kindsOf(yes, rowsOf([...certified([HELLO]), ...announced([yes, ACCEPT])])), ["missing"]);
+});
+
+test("a page without the start does not pass off a missing post as a crossing", () => {
+  const yes = post(ANN, "yes", { after: FIVE.hash });
+  const page = (...below) => rowsOf(certified([HELLO, THREE, yes, ...below]).slice(1), { start: 1 });
+  assert.deepEqual([kindsOf(yes, page()), kindsOf(yes, page(FIVE))], [["unchecked"], ["missing"]]);
+  assert.ok(needsEarlierPosts(page(), false));
 });
 
 test("a reply does not quote a hidden post", () => {

@@ -21,6 +21,20 @@ export function contextOfShown(
 }
 
 /**
+ * She may have read a post that came while she wrote. A certified one stands above hers, and so marks it. An announced one could vanish,
+ * and leave her "yes" unmarked below an older offer. `present` are the rows at the moment of sending.
+ */
+export function contextOfLater(
+  shown: readonly Row[],
+  present: readonly Row[],
+  own: AgentAddress,
+): Pick<PostContext, "meanwhile"> {
+  const named = new Set(shown.map(({ hash }) => hash));
+  const last = present.findLast(({ entry, author, hash }) => entry === undefined && author !== own && !named.has(hash));
+  return last === undefined ? {} : { meanwhile: last.hash };
+}
+
+/**
  * Whether the loaded posts of other members are all uncertified. A reader counts them from `after`, so an `after` that is too old would
  * make them look replaced.
  */

@@ -7,7 +7,13 @@ import type { Content, ContentPart } from "../types.js";
 import { optionCheck } from "../util/options.js";
 import { type PostContext, readContext } from "./read.js";
 
-const checkNames = /* @__PURE__ */ optionCheck<PostContext>({ at: true, after: true, announced: true, replyTo: true });
+const checkNames = /* @__PURE__ */ optionCheck<PostContext>({
+  at: true,
+  after: true,
+  announced: true,
+  meanwhile: true,
+  replyTo: true,
+});
 
 /**
  * Returns `content` with a context as its last part. A context that is already there is replaced, but keeps its `replyTo`.
@@ -28,12 +34,13 @@ export function withContext(content: string | Content, context: PostContext): Co
   checkNames(context);
   const parts: Content = typeof content === "string" ? [{ type: "text", text: content }] : content;
   const earlier = readContext(parts);
-  const { at, after, announced, replyTo = earlier?.replyTo } = context;
+  const { at, after, announced, meanwhile, replyTo = earlier?.replyTo } = context;
   const value = {
     conclave: "context",
     at,
     after,
     ...(announced !== undefined && { announced: { ...announced } }),
+    ...(meanwhile !== undefined && { meanwhile }),
     ...(replyTo !== undefined && { replyTo }),
   };
   const part: ContentPart = { type: "data", value };

@@ -29,6 +29,8 @@ export interface PostContext {
   readonly after: string | null;
   /** Present if she was also shown uncertified posts. The `send` of a view writes it. */
   readonly announced?: AnnouncedPosts;
+  /** The `hash` of the last uncertified post of another member that came while she wrote. The `send` of a view writes it. */
+  readonly meanwhile?: string;
   /** The `hash` of the post that this one answers. */
   readonly replyTo?: string;
 }
@@ -89,6 +91,7 @@ const CONTEXT: Form = {
   at: isTime,
   after: (value) => value === null || isHash(value),
   announced: (value) => value === undefined || (isObject(value) && hasForm(value, ANNOUNCED)),
+  meanwhile: (value) => value === undefined || isHash(value),
   replyTo: (value) => value === undefined || isHash(value),
 };
 const FILE: Form = {

@@ -5,6 +5,7 @@
  * The *anchor* is the index of the post that the context names as `after`, or -1 for the start of the transcript.
  */
 import type { AnnouncedPosts, PostContext } from "../content/read.js";
+import type { AgentAddress } from "../types.js";
 import { commonPrefixLength } from "../util/common_prefix.js";
 import { announcedOf } from "./digest.js";
 import type { Transcript, TranscriptPost } from "./transcript.js";
@@ -25,7 +26,10 @@ export function orderMarks(transcript: Transcript, index: number, context: PostC
   if (typeof anchor === "string") return failed(anchor);
   const shown = context.announced ? findAnnounced(transcript, anchor, context.announced) : [];
   if (typeof shown === "string") return failed(shown);
-  return [...crossing(transcript, index, anchor, context), ...overtaking(transcript, index, shown)];
+  // She may or may not have read that post, so hers is marked wherever it stands.
+  const later = context.meanwhile === undefined ? [] : [transcript.indexOf(context.meanwhile) ?? anchor];
+  if (later.some((one) => one <= anchor)) return failed("missing");
+  return [...crossing(transcript, index, anchor, context), ...overtaking(transcript, index, [...shown, ...later])];
 }
 
 /** Returns the indexes of the posts above a post that its context names, the nearest first. */
@@ -43,12 +47,22 @@ export function followedBy(transcript: Transcript, index: number, context: PostC
 export const dependsOnLaterPosts = ({ kind }: PostMark): boolean =>
   kind === "other-posts" || kind === "missing" || kind === "overtaking" || kind === "unchecked";
 
-function anchorOf(transcript: Transcript, index: number, { after, announced }: PostContext): number | Mismatch {
+const othersOf = (transcript: Transcript, index: number): AgentAddress[] =>
+  transcript.authors.filter((author) => author !== transcript.at(index).author);
+
+function anchorOf(
+  transcript: Transcript,
+  index: number,
+  { after, announced, meanwhile }: PostContext,
+): number | Mismatch {
   const named = after === null ? undefined : transcript.indexOf(after);
-  if (named !== undefined && named < index) return named;
+  if (named !== undefined) return named < index ? named : "missing";
   if (after !== null && (transcript.hasStart || transcript.isBelowGap(index))) return "missing";
-  // The named post is above the loaded ones, so she has seen none of these, unless some were announced.
-  return transcript.hasStart || announced === undefined ? -1 : "unchecked";
+  if (transcript.hasStart) return -1;
+  if (announced !== undefined || meanwhile !== undefined) return "unchecked";
+  // The named post may be above the loaded ones, or nowhere. That matters once another member's post stands in its place.
+  const isBelowOthers = othersOf(transcript, index).some((author) => transcript.above(index, author) >= 0);
+  return after !== null && isBelowOthers ? "unchecked" : -1;
 }
 
 /** Returns the indexes of the posts that a digest stands for. */
@@ -77,8 +91,7 @@ function matches(announced: AnnouncedPosts, posts: readonly TranscriptPost[]): b
 
 /** Marks a post if others wrote more above it than its author had seen. */
 function crossing(transcript: Transcript, index: number, anchor: number, { announced }: PostContext): PostMark[] {
-  const others = transcript.authors.filter((author) => author !== transcript.at(index).author);
-  const unseen = others.flatMap((author) => {
+  const unseen = othersOf(transcript, index).flatMap((author) => {
     const seen = announced?.posts[author] ?? 0;
     const first = transcript.below(anchor, author, seen + 1)[seen];
     return first !== undefined && first < index ? [first, transcript.above(index, author)] : [];

@@ -70,6 +70,12 @@ test("blanks are not sent, and the longest text that is offered fits into a post
   const hash = `pit_${"A".repeat(43)}`;
   const others = Array.from({ length: 31 }, (_, index) => [`agent:${String(index).padStart(32, "a")}`, 1_000]);
   const announced = { posts: Object.fromEntries(others), digest: "0".repeat(64) };
-  const post = withContext("x".repeat(length), { at: Date.now(), after: hash, announced, replyTo: hash });
+  const post = withContext("x".repeat(length), {
+    at: Date.now(),
+    after: hash,
+    announced,
+    meanwhile: hash,
+    replyTo: hash,
+  });
   assert.ok(encodeContent(post).length <= 32_768);
 });

@@ -7,7 +7,7 @@ import { CONTENT_BYTES_MAX } from "../../../rules/content/encode.js";
 import type { Row } from "../../../conversations/rules/types.js";
 
 /** The room that a post's context and framing take, if it counts announced posts of 31 members. */
-const CONTEXT_BYTES = 1_800;
+const CONTEXT_BYTES = 1_900;
 
 /** A post that has left the field, and is not stored yet. */
 export interface UnsentPost {
