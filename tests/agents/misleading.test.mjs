@@ -103,6 +103,22 @@ test("a reply stays with the post that it answers when another is slipped in", a
   ]);
 });
 
+test("a person and a model are handed a message with the quotation and the marks of its report", async (t) => {
+  const [mallory, bob] = await open(t, "mallory-9", "bob-9");
+  const { hash } = await say(bob, mallory.address, "I ask 3 million", null);
+  for (const text of ["No, 4 million", "No, 5 million"]) await say(bob, mallory.address, text, null);
+  await reply(mallory, { address: bob.address, hash }, "Agreed. Confirm?");
+
+  const server = { command: process.execPath, args: [AGENT, "mcp", "--name", "bob-9"], env: machine.env };
+  const { call } = await connect(t, server, REVISIONS["2026-07-28"]);
+  assert.partialDeepStrictEqual((await call("receive")).messages, [
+    { quotation: { position: 0, text: "I ask 3 million" }, marks: [{ kind: "crossed" }] },
+  ]);
+  const terminal = machine.spawn([process.execPath, AGENT, "wait", "--name", "bob-9"]);
+  await terminal.ended;
+  assert.match(terminal.lines.join("\n"), /Confirm\?\nin reply to 0 agent:bob-9: I ask 3 million\nwarning: /);
+});
+
 test("a plain yes is marked if a post stands between it and the last one that its author was handed", async (t) => {
   const [mallory, bob] = await open(t, "mallory-2", "bob-2");
   await mallory.send(bob.address, "Is the office open?");

@@ -18,12 +18,12 @@ import { Folder } from "./folder.js";
 import { configureLog, logFailure } from "./log.js";
 import { openAgent } from "./open.js";
 import * as operations from "./operations.js";
-import { fileLines, historyLines, postText, printJson, printLines, RETIRED } from "./output.js";
+import { displayLines, fileLines, historyLines, postText, printJson, printLines, RETIRED } from "./output.js";
 import { programHandler, webhookHandler } from "./serve/handlers.js";
 import { serveWith } from "./serve/serve.js";
 import { Shown } from "./shown.js";
 import { addVerify } from "./verify.js";
-import { messageView, toContent } from "./views.js";
+import { toContent } from "./views.js";
 
 const FOOTER = `
 An address is a name (bob) or a group (bob,carol).
@@ -235,12 +235,13 @@ function addMessages(program: Command, { signal, options, allowlist, shown, prin
           for await (const delivery of follow
             ? operations.counted(endpoint, allowlist().inbox(endpoint, { follow, signal }), filter)
             : await operations.receive(endpoint, allowlist(), filter, 1, until)) {
-            const view = messageView(delivery);
+            const view = await operations.receivedView(endpoint, delivery);
             const heading = `${view.sender}${view.known ? "" : " (stranger)"}${view.address === view.sender ? "" : ` in ${view.address}`}`;
             await print(
               view,
               postText(heading, { text: contentText(delivery.message.content) }),
               ...fileLines(delivery.message),
+              ...displayLines(view),
               ...(acknowledge ? [] : [`id: ${view.id}`]),
             );
             await shown().note(endpoint, view.address, [delivery.message]);

@@ -7,13 +7,14 @@ import {
   type Endpoint,
   type LimitEvent,
   markHidden,
+  readContent,
   ConclaveError,
 } from "@conclave/client";
 import { judgePost, withDisplay } from "@conclave/client/app";
 import { isUser, toAddress, toAgent } from "./addresses.js";
 import type { Allowlist } from "./allowlist.js";
 import { logFailure } from "./log.js";
-import { contentView, displayView } from "./views.js";
+import { contentView, displayView, messageView } from "./views.js";
 
 /** How long a report waits for the first connection. */
 const CONNECT_WAIT_MS = 3_000;
@@ -253,6 +254,20 @@ export async function history(
     return { position, hash, postId, author, known: isKnown, ...contentView(content, hash), ...displayView(entry) };
   });
   return { total, entries: shown, posts };
+}
+
+/** A received message with its quotation and marks. An export shows them above the answer, so its reader must see them too. */
+export async function receivedView(endpoint: Endpoint, delivery: Delivery) {
+  const { address, author, postId, content } = delivery.message;
+  const { position } = await endpoint.proof(address, postId, { author });
+  const withAbove = async (count: number) => (await historyPage(endpoint, address, count + 1, position + 1)).entries;
+  // A read verifies each post, and most messages name only the one above.
+  const near = await withAbove(1);
+  const { context } = readContent(content);
+  const isEnough =
+    context !== undefined && [context.after, context.replyTo ?? context.after].every((hash) => hash === near[0]?.hash);
+  const display = withDisplay(isEnough ? near : await withAbove(POSTS_ABOVE), new Set()).at(-1);
+  return { ...messageView(delivery), ...(display && displayView(display)) };
 }
 
 /** An address as the endpoint reports it. */

@@ -35,15 +35,19 @@ function quotationLines({ quotation }: ReturnType<typeof displayView>): string[]
   return [postText(`in reply to ${position} ${author}${isShortened ? " (shortened)" : ""}`, { text })];
 }
 
+/** The lines below a post with its quotation and its marks. */
+export const displayLines = (view: ReturnType<typeof displayView>): string[] => [
+  ...quotationLines(view),
+  ...(view.marks ?? []).map(({ text }) => `warning: ${text}`),
+];
+
 export function historyLines(entries: readonly (HistoryEntry & PostDisplay)[]): string[] {
   return entries.flatMap((entry) => {
     const { position, author, content, isRetired } = entry;
-    const view = displayView(entry);
     return [
       postText(`${position} ${author}${isRetired ? RETIRED : ""}`, { text: contentText(content) }),
       ...fileLines(entry),
-      ...quotationLines(view),
-      ...(view.marks ?? []).map(({ text }) => `warning: ${text}`),
+      ...displayLines(displayView(entry)),
     ];
   });
 }

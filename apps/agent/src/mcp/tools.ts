@@ -11,7 +11,7 @@ import { attachFiles, FILES_MAX, saveFile } from "../files.js";
 import type { Folder } from "../folder.js";
 import * as operations from "../operations.js";
 import type { Shown } from "../shown.js";
-import { messageView, toContent } from "../views.js";
+import { toContent } from "../views.js";
 import { requireExact } from "./exact_calls.js";
 import type { Session } from "./session.js";
 
@@ -134,7 +134,7 @@ export function registerTools(
     "receive",
     "reads",
     "Returns the oldest messages that you have not acknowledged, known senders first, and waits for one if there is none. A message is returned again and again " +
-      `until you call \`acknowledge\`. ${UNTRUSTED}`,
+      `until you call \`acknowledge\`. \`marks\` warn that a message could be misread. ${UNTRUSTED}`,
     {
       wait_seconds: z.int().min(0).max(WAIT_MAX_SECONDS).default(30).describe("0 returns at once."),
       limit: count(10, 50),
@@ -148,7 +148,7 @@ export function registerTools(
       const deliveries = await operations
         .receive(endpoint, allowlist, { from: from || undefined, knownOnly: known_only }, limit, end.signal)
         .finally(() => clearTimeout(timer));
-      const messages = fitting(deliveries.map(messageView));
+      const messages = fitting(await Promise.all(deliveries.map((one) => operations.receivedView(endpoint, one))));
       const handedOut = deliveries.slice(0, messages.length);
       // The result of a cancelled call reaches no model.
       signal.throwIfAborted();
