@@ -123,8 +123,9 @@ function assertPage(page, post, { parts, quotation, marks }) {
     drawn.map((part) => ({ [kindOf(part)]: wordsOf(part.textContent) })),
     parts,
   );
-  // Direction marks are judged for this layout.
-  for (const text of post.querySelectorAll(page.parts.text)) assert.equal(text.getAttribute("dir"), "auto");
+  // Beside right-to-left letters, the direction decides the order of words and numbers.
+  for (const part of drawn)
+    assert.equal(part.closest("[dir]")?.getAttribute("dir") ?? "ltr", kindOf(part) === "text" ? "auto" : "ltr");
   const quoted = post.querySelector(page.quotation)?.textContent;
   if (quotation) assertQuotes(quoted, quotation);
   else assert.equal(quoted, undefined);

@@ -79,7 +79,7 @@ function postView(
   const words = parts.map(({ kind, text }) =>
     kind === "data"
       ? element("pre", {}, ...blocksOf(text))
-      : element("p", { class: kind, dir: "auto" }, ...blocksOf(text)),
+      : element("p", { class: kind, dir: kind === "text" ? "auto" : "ltr" }, ...blocksOf(text)),
   );
   return element(
     "li",

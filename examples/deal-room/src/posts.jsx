@@ -76,7 +76,8 @@ function Message({ repliesTo, parts, marks, isRetired }) {
 
 /** In one element, a hostile text can cost the browser seconds of layout. */
 function Text({ kind, text }) {
-  return <p className="text" data-kind={kind} dir="auto">{textBlocks(text).map((block, index) => <span key={index}>{block}</span>)}</p>;
+  const dir = kind === "text" ? "auto" : "ltr";
+  return <p className="text" data-kind={kind} dir={dir}>{textBlocks(text).map((block, index) => <span key={index}>{block}</span>)}</p>;
 }
 
 // oxlint-disable conclave/no-raw-content -- No report has an announced text, or an author's date as a number.

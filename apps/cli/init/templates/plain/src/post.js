@@ -25,11 +25,18 @@ const blocksOf = (text) => textBlocks(text).map((block) => make("span", "block",
 const nameOf = (agent) => agent.replace("agent:", "");
 const timeText = (time) => new Date(time).toLocaleString([], { dateStyle: "short", timeStyle: "short" });
 
+/** The direction decides the order of words and numbers, so it must be the one that an export has. */
+function part({ kind, text }) {
+  const made = make("div", kind, ...blocksOf(text));
+  made.setAttribute("dir", kind === "text" || kind === "quoted" ? "auto" : "ltr");
+  return made;
+}
+
 function quote(quotation) {
   if (quotation === "not-shown") return make("small", "", "In reply to a post that is not shown");
   const { number, author, text, isShortened } = quotation;
   const title = `In reply to ${number ? `#${number}` : "a post"} of ${nameOf(author)}${isShortened ? ", shortened here" : ""}`;
-  return make("blockquote", "", make("small", "", title), text);
+  return make("blockquote", "", make("small", "", title), part({ kind: "quoted", text }));
 }
 
 /** Until a post is certified, a dishonest author can still change it. Show it, but never act on it. */
@@ -43,7 +50,7 @@ export function postItem(row) {
     `${mine ? "mine" : "theirs"} ${status}`,
     row.followsGap && make("mark", "", "More posts may still appear above. If you write before they do, your post will be marked."),
     row.quotation && quote(row.quotation),
-    ...row.parts.map(({ kind, text }) => Object.assign(make("div", kind, ...blocksOf(text)), { dir: "auto" })),
+    ...row.parts.map(part),
     ...row.marks.map(({ kind }) => make("mark", kind, MARKS[kind])),
     row.isRetired && make("mark", "retired", "This came from a retired or suspended device."),
     make("small", "", [nameOf(author), time, entry && `#${entry.position + 1}`, state].filter(Boolean).join(" · ")),
