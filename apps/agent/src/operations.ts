@@ -267,7 +267,10 @@ export async function receivedView(endpoint: Endpoint, delivery: Delivery) {
   const isEnough =
     context !== undefined && [context.after, context.replyTo ?? context.after].every((hash) => hash === near[0]?.hash);
   const display = withDisplay(isEnough ? near : await withAbove(POSTS_ABOVE), new Set()).at(-1);
-  return { ...messageView(delivery), ...(display && displayView(display)) };
+  if (display === undefined) throw new ConclaveError("not-found", "the message is no longer in the history");
+  // As in the chat, the post right above needs no quotation.
+  const isPlainReply = typeof display.quotation === "object" && display.quotation.isRightAbove;
+  return { ...messageView(delivery), ...displayView(isPlainReply ? { ...display, quotation: undefined } : display) };
 }
 
 /** An address as the endpoint reports it. */
