@@ -5,7 +5,10 @@ import { test } from "node:test";
 import bidiFactory from "bidi-js";
 import { parseLine, shapeOf } from "./bidi.ts";
 import { disguisesIn } from "./disguised_text.ts";
-import { markHidden } from "./hidden.ts";
+import { markHidden, TextMarker } from "./hidden.ts";
+import { disguisesOf } from "../display/disguises.ts";
+import { readContent } from "./read.ts";
+import { shownParts } from "./text.ts";
 import { ATTACKS, HONEST, randomTexts } from "../../../../tests/support/directed_texts.mjs";
 import { scaled } from "../../../../tests/support/scale.mjs";
 
@@ -25,6 +28,16 @@ function passing(pieces, start = "") {
   assert.ok(texts.length > 100, `${texts.length} texts`);
   return texts;
 }
+
+test("the marks in data are judged as they are drawn, from left to right", () => {
+  const value = ["\u200f-50 \u05d0\u05d1"];
+  const json = JSON.stringify(value);
+  assert.deepEqual([markHidden(json), drawn(json, "ltr").includes("50-")], [json, true]);
+  const reading = readContent([{ type: "data", value }]);
+  const parts = shownParts(reading);
+  assert.match(parts[0].text, /⟨U\+200F⟩-50/);
+  assert.deepEqual(disguisesOf(reading, parts, parts[0].text, new TextMarker()), ["hidden-text"]);
+});
 
 test("honest right-to-left text is neither marked nor warned of", () => {
   assert.deepEqual(HONEST.filter((text) => markHidden(text) !== text || warningsOf(text) !== "").map(escape), []);

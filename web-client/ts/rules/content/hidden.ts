@@ -53,6 +53,11 @@ function note(run: string): string {
 const UNUSUAL = /[^!-~ \n]|\s\s/;
 const JSON_STRING = /"[^"\\]*(?:\\.[^"\\]*)*"/g;
 
+/** `dir="auto"` draws such a text from left to right too. */
+const BEGINS_LATIN = /^[ -~]*?[A-Za-z]/;
+/** Makes a text be judged as if it were drawn from left to right. */
+const LATIN_START = "a ";
+
 function hasInvisible(text: string): boolean {
   // `matchAll` would copy the large pattern for each of a post's thousands of strings.
   RUNS.lastIndex = 0;
@@ -89,6 +94,17 @@ export class TextMarker {
     const noted = text.replace(RUNS, (match, run: string | undefined) => (run === undefined ? match : this.#note(run)));
     const low = hasStack ? noted.replace(STACKED_MARKS, (_, kept: string, run: string) => kept + note(run)) : noted;
     return low.replace(BLANKS, (blanks) => (isGap(blanks) ? note(blanks) : blanks));
+  }
+
+  /** Like `mark`, for data. A page draws that from left to right, but a quotation of it like any text, so both layouts are judged. */
+  markData(json: string): string {
+    if (this.hasHidden(json) || !this.hasHiddenData(json)) return this.mark(json);
+    return this.mark(LATIN_START + json).slice(LATIN_START.length);
+  }
+
+  /** Like `hasHidden`, for both layouts of data. */
+  hasHiddenData(json: string): boolean {
+    return this.hasHidden(json) || (!BEGINS_LATIN.test(json) && this.hasHidden(LATIN_START + json));
   }
 
   #note(run: string): string {

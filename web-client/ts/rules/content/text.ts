@@ -50,7 +50,7 @@ export function shownParts({ body }: Pick<ContentReading, "body">, marker = new 
     if (file !== undefined) return shownFile(file);
     const json = markStrings(JSON.stringify(part.value), (text) => marker.mark(text));
     // A direction mark in one string can move its neighbours on the line.
-    return { kind: "data", text: marker.mark(json) };
+    return { kind: "data", text: marker.markData(json) };
   });
 }
 

@@ -26,7 +26,7 @@ export function disguisesOf(
     .join("\n")
     .replace(/[^\S\n]+/g, " ");
   const found: (Disguise | false)[] = [
-    reading.data.some((value) => marker.hasHidden(JSON.stringify(value))) && "hidden-text",
+    reading.data.some((value) => marker.hasHiddenData(JSON.stringify(value))) && "hidden-text",
     ...disguisesIn([tidied, reading.data], reading.files, marker),
     whole !== parts.map(({ text }) => text).join("\n") && "wide-gap",
     reading.data.some((value) => isObject(value) && Object.hasOwn(value, "conclave")) && "foreign-part",
