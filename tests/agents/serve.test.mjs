@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { after, afterEach, before, test } from "node:test";
 import { conversation, judgePost, listDevices, retireDevice, serve } from "../../target/client-package/dist/app.js";
-import { contentText, Endpoint, readContent } from "../../target/client-package/dist/node.js";
+import { contentText, Endpoint, readContent, withContext } from "../../target/client-package/dist/node.js";
 import { DELAYED } from "../support/deployment.mjs";
 import { AGENT, Machine } from "../support/machine.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
@@ -51,6 +51,19 @@ test("a bad reply is reported once, and the next message is handled", async (t) 
   await serving;
   assert.deepEqual(handled, Object.keys(replies));
   assert.deepEqual(dropped, Array(5).fill("reply-dropped content-invalid"));
+});
+
+test("a handler that echoes a message does not sign its sender's context", async (t) => {
+  const bot = await program(t, "parrot");
+  const eve = await program(t, "parrots-friend");
+  const stop = new AbortController();
+  const serving = serve(bot, ({ content }) => content, { signal: stop.signal });
+  const { hash } = await eve.send(bot.address, withContext("echo", { at: 1, after: null }));
+  await hasText(eve, bot.address, "echo");
+  stop.abort();
+  await serving;
+  const [{ content }] = await posts(eve, bot.address);
+  assert.partialDeepStrictEqual(readContent(content).context, { after: hash, replyTo: hash });
 });
 
 test("`serve --reply` reports an output that is too long once, and handles the next message", async (t) => {

@@ -58,7 +58,7 @@ export class Replier {
   async #store(reply: string | Content, { signal, onStored }: Attempt): Promise<void> {
     const endpoint = this.#endpoint;
     const { address, hash } = this.#message;
-    const hasContext = typeof reply !== "string" && readContext(reply) !== undefined;
+    const hasContext = typeof reply !== "string" && hasOwnContext(reply, this.#message);
     const at = await endpoint.checkedNow();
     const content = hasContext ? reply : withContext(reply, { at, after: this.#after, replyTo: hash });
     await endpoint.sendOnce(address, hash, content, { until: "stored", signal }).catch((thrown: unknown) => {
@@ -67,6 +67,12 @@ export class Replier {
     });
     onStored(content);
   }
+}
+
+/** An echo ends with its sender's context, which says nothing of what this agent has seen. */
+function hasOwnContext(reply: Content, { content }: Message): boolean {
+  const context = readContext(reply);
+  return context !== undefined && JSON.stringify(context) !== JSON.stringify(readContext(content));
 }
 
 function checked(reply: unknown): string | Content {
