@@ -30,8 +30,6 @@ export interface Mark {
 export interface ReportedMessage {
   /** Counts from 1. */
   readonly number: number;
-  /** The `hash` of the post. */
-  readonly hash: string;
   /** The author's name, or the user of a device. */
   readonly author: string;
   /** Whether the author was a retired or suspended device when the server dated the file. */
@@ -122,7 +120,6 @@ export function reportMessages(result: ExportVerification): ReportedMessage[] {
     if (date !== undefined) marks.push({ kind: "date", topic: "dates", text: date });
     return {
       number,
-      hash: post.hash,
       author,
       isRetired,
       written: at === undefined ? undefined : `Its author dates it ${timeText(at)}, which is not proven.`,
