@@ -28,7 +28,7 @@ const post = (text) => withContext(text, { at: Date.now(), after: null });
 
 /** A person's page with one open conversation. */
 class Page {
-  /** The kinds of all marks that it has ever shown. */
+  /** The kinds of all marks that it has ever shown, and `contradicted` for that warning. */
   everMarked = new Set();
 
   constructor(t, name, address) {
@@ -39,7 +39,8 @@ class Page {
   async open(options) {
     this.endpoint = await Endpoint.open({ ...placeOf(this.name), ...options });
     this.view = conversation(this.endpoint, this.address);
-    this.unsubscribe = this.view.subscribe(({ rows }) => {
+    this.unsubscribe = this.view.subscribe(({ rows, isContradicted }) => {
+      if (isContradicted) this.everMarked.add("contradicted");
       for (const kind of rows.flatMap(kindsOf)) this.everMarked.add(kind);
     });
   }
@@ -59,8 +60,13 @@ class Page {
     return until(`"${text}" to be ${status}`, () => this.view.get().rows.find(isWanted), 4 * SOON_MS);
   }
 
+  async read(text, status) {
+    await this.row(text, status);
+    await this.view.markRead();
+  }
+
   async reply(to, text) {
-    await this.row(to, "sent");
+    await this.read(to, "sent");
     await this.view.send(text);
     await this.row(text, "sent");
   }
@@ -131,7 +137,7 @@ test("a yes is marked although the replaced offer is more than a page above it",
 test("a yes is never marked if the posts are certified as announced, also if she reopens before she replies", async (t) => {
   const { group, ben, ann } = await meet(t);
   const announced = await ben.announce(group, [OFFER, QUESTION].map(post));
-  await ann.row(QUESTION, "sent");
+  await ann.read(QUESTION, "sent");
   await ann.reopen();
   await ann.reply(QUESTION, YES);
   await ben.certify(group, announced);
@@ -139,6 +145,33 @@ test("a yes is never marked if the posts are certified as announced, also if she
   await ann.reopen();
   assert.deepEqual([await ann.outcome(), ...ann.everMarked], [GREEN]);
 });
+
+for (const [act, change] of Object.entries({
+  replaced: ([offer, question]) => [{ ...offer, content: post(LOWER_OFFER) }, question],
+  reordered: (posts) => posts.toReversed(),
+}))
+  test(`posts that she had read are ${act} between two visits: she is warned until she answers, and her yes is marked`, async (t) => {
+    const { group, ben, ann } = await meet(t);
+    const announced = await ben.announce(group, [OFFER, QUESTION].map(post));
+    await ann.read(QUESTION, "sent");
+    await ann.close();
+    const length = act === "replaced" ? ann.endpoint.limits.rowsPerPage : 0;
+    const below = [...Array.from({ length }, (_, at) => `Clause ${at}`), "Well?"];
+    await ben.certify(group, [...change(announced), ...below.map((text) => ({ content: post(text) }))]);
+    await ann.open();
+    await ann.read("Well?", "certified");
+    // Reading a further announced post must not make her page forget.
+    const reminder = await ben.announce(group, [post("I am waiting")]);
+    await ann.read("I am waiting", "sent");
+    await ben.certify(group, reminder);
+    await ann.read("I am waiting", "certified");
+    await ann.reopen();
+    const { isContradicted } = await ann.view.load();
+    await ann.view.send(YES);
+    assert.deepEqual([await ann.outcome(), isContradicted], [marked("other-posts"), true]);
+    await ann.reopen();
+    assert.equal((await ann.view.load()).isContradicted, false);
+  });
 
 test("among three, a yes to the announced posts of two honest members is never marked", async (t) => {
   const { group, ben, ann, others } = await meet(t, "cem");

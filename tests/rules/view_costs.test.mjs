@@ -75,7 +75,7 @@ test("a start verifies one post for each line, and the open conversation does no
   await world.pass(SOON);
   assert.equal(page.list.get().conversations.length, 20);
   const { verifiedPosts, history, peekPage, readValue, writeValue } = page.taken();
-  assert.deepEqual([verifiedPosts, history, peekPage, readValue, writeValue], [21, 20, 1, undefined, undefined]);
+  assert.deepEqual([verifiedPosts, history, peekPage, readValue, writeValue], [21, 20, 1, 1, undefined]);
   assert.ok(page.callsBeforeView.filter((operation) => operation === "history").length <= 5);
 });
 

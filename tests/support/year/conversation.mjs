@@ -24,6 +24,8 @@ export function postOf(author, postId, content) {
 export class Topic {
   /** The announced posts, in the order in which the deployment has stored their notices. */
   notices = [];
+  /** Whether a member had no room for a notice. It may then have shown a later post in that one's place. */
+  hasDroppedNotice = false;
   /** The posts, in the order in which they are certified. Only a liar makes them differ from the notices. */
   published = [];
   /** A post that its author does not propose yet. Those behind it wait. */
@@ -237,6 +239,7 @@ class Side {
       const post = topic.notices[this.#read];
       if (this.#met.has(post.postId)) continue;
       if (engine.contacts.hasRoomForNotice(post, this)) this.#report(post, "sent");
+      else topic.hasDroppedNotice = true;
     }
     for (const side of topic.sides) {
       const member = side.engine.address;

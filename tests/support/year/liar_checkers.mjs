@@ -1,12 +1,18 @@
 // @ts-nocheck
 // The checker of the marks on replies (decision 0090). It has the form of those in `checkers.mjs`.
 //
-// It reads no context and computes no digest. It compares the posts above a reply with the rows that its author's page had when she sent it.
+// It computes no digest. It compares the posts above a reply with the rows that its author's page had when she sent it.
 
 import { isCalledReplaced, nameOf } from "./page.mjs";
 import { describe, messagesOf, visitsOf } from "./talk_checkers.mjs";
 
 export const LIAR_CHECKERS = {
+  "no honest member's posts are called changed": (world) =>
+    function* () {
+      for (const { page, side, snapshot } of visitsOf(world))
+        if (snapshot.isContradicted && !canChange(side.topic)) yield `${describe(page, side)} has isContradicted`;
+    },
+
   "a reply's marks say whether it stands below what its author was shown": (world) => {
     const checkedRows = new WeakSet();
     /** By topic: how many posts its last report had. */
@@ -31,6 +37,11 @@ export const LIAR_CHECKERS = {
     };
   },
 };
+
+const canChange = (topic) => topic.hasLiar || topic.hasDroppedNotice;
+
+/** Whether a reply says that posts had changed after its author read them. */
+const admitsChange = ({ content }) => /^0+$/.test(content.at(-1).value?.announced?.digest);
 
 /** The rows, below the older posts that are not loaded. Those count as shown. */
 const withOlder = (topic, rows) => [...topic.published.slice(0, rows[0]?.entry?.position ?? 0), ...rows];
@@ -69,7 +80,8 @@ function* problemsOfReply(world, topic, reply, above) {
   const continues = (posts, start) => others.every((one) => beginsWith(postsBy(one, posts), postsBy(one, start)));
   const isAsShown = continues(above, shown) && continues(shown, above);
   const kinds = reply.marks.map(({ kind }) => kind);
-  if (!isAsShown && kinds.length === 0) yield `does not mark "${name}"`;
+  if ((!isAsShown || admitsChange(reply)) && kinds.length === 0) yield `does not mark "${name}"`;
+  if (admitsChange(reply) && canChange(topic)) return;
 
   // Below a gap, or on a page with only her own posts, she may not have seen the older ones.
   const hasGap = rows.some(({ followsGap }) => followsGap);

@@ -25,6 +25,8 @@ const SPARE_ARRIVALS = 64;
 /** A conversation at one moment. */
 export interface LoadedConversation<R = Row> {
   readonly rows: readonly R[];
+  /** The certified posts of the window, also those that have no row. */
+  readonly entries: readonly HistoryEntry[];
   /** The posts right above the rows, as far as they were read to check or quote what a row names. */
   readonly earlier: readonly HistoryEntry[];
   readonly hasOlder: boolean;
@@ -113,6 +115,7 @@ export class ConversationLoader {
     const facts = { viewer: endpoint, members, ending, checks, unread, arrivals: this.#arrivals, ...bounds };
     return {
       rows: await rowsOf(all, facts),
+      entries,
       earlier: this.#pages.earlier,
       hasOlder: window.start > 0,
       hasNewer,

@@ -13,6 +13,7 @@ import type { Catalog, Listing } from "./catalog.js";
 import type { Changes } from "./changes.js";
 import type { People } from "./people.js";
 import type { Latest } from "./rules/list.js";
+import type { ReadPosts } from "./rules/read_posts.js";
 import type { ShownPost } from "./rules/rows.js";
 import type { ReadMarks } from "./rules/unread.js";
 import type { Unacknowledged, Unread } from "./unread.js";
@@ -35,6 +36,8 @@ export interface Source {
   end(address: Address, after: number, limit: number): Promise<Excerpt>;
   /** See `Unread.marksOf`. */
   marksOf(address: Address, hasPending: boolean): Promise<ReadMarks<Unacknowledged>>;
+  /** See `Unread.readPostsIn`. */
+  readPostsIn(address: Address): Promise<ReadPosts | undefined>;
   /** See `People.check`. */
   check(address: Address, posts: readonly ShownPost[]): Promise<ReadonlyMap<ShownPost, DeviceCheck>>;
   /** Updates a conversation's position in the list. Resolves with `undefined` if nothing was stored. */
@@ -83,6 +86,7 @@ function completeSource({ endpoint, changes, catalog, people, unread }: Parts): 
     history,
     end: (address, after, limit) => ends.get(address, () => history(address, after, limit)),
     marksOf: (address, hasPending) => unread.marksOf(address, hasPending),
+    readPostsIn: (address) => unread.readPostsIn(address),
     check: (address, posts) => people.check(address, posts),
     storePosition: (address, change) => endpoint.values.update(latestKey(address), change),
   };
@@ -100,6 +104,7 @@ function earlySource(early: EarlyStore, people: People, complete: Source): Sourc
     history,
     end: history,
     marksOf: async () => ({ deliveries: [], seen: new Set() }),
+    readPostsIn: async () => undefined,
     check: async () => new Map(),
     storePosition: async () => undefined,
   };

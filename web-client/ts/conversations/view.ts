@@ -10,12 +10,14 @@ import type { Wait } from "../rules/events.js";
 import type { Address, AgentAddress, Content, GroupAddress, Invitation, SentPost } from "../rules/types.js";
 import { bindMembers } from "../rules/util/proxy.js";
 import { LiveValue } from "./live.js";
+import { afterReading, ReadCheck, readPostsOf } from "./read_check.js";
 import { sendPost } from "./send_post.js";
 import { Roster } from "./roster.js";
 import { addressesOf, isGroup } from "./rules/address.js";
 import { GracePeriod, shownAsAwaited } from "./rules/awaited.js";
 import { LOADING } from "./rules/loading.js";
 import { checkMembership } from "./rules/membership.js";
+import { type Comparison, isSame, type ReadPosts, unmatchable } from "./rules/read_posts.js";
 import { keyOf, parseKey, uncertifiedIn } from "./rules/rows.js";
 import type { ConversationInvitation, ConversationSnapshot, Row } from "./rules/types.js";
 import { marksFor } from "./rules/unread.js";
@@ -37,12 +39,15 @@ export class View implements ConversationView {
   readonly #written: Address;
   readonly #services: Services;
   readonly #loader: ConversationLoader;
+  readonly #readCheck: ReadCheck;
   readonly #roster: Roster;
   readonly #live: LiveValue<ConversationSnapshot>;
   /** How the next read moves the window, which is the loaded range of the history. */
   #move: Move = "stay";
   /** The result of the last read that has succeeded. */
   #loaded: LoadedConversation | undefined;
+  /** Whether `#loaded` has the announced posts that the person has read. */
+  #comparison: Comparison | undefined;
   /** The rows that the app has taken last. `send` and `markRead` assume that the person has seen these. */
   #shown: readonly Row[] = [];
   /** The first post of a waiting invitation. */
@@ -61,6 +66,7 @@ export class View implements ConversationView {
     this.#written = written;
     this.#services = services;
     this.#loader = new ConversationLoader(services, address, endpoint.limits.rowsPerPage, EARLIER_POSTS_MAX);
+    this.#readCheck = new ReadCheck(address);
     this.#roster = new Roster(services, written);
     this.#live = new LiveValue(endpoint, {
       initial: LOADING,
@@ -101,6 +107,8 @@ export class View implements ConversationView {
       roster: this.#roster,
       lastShown: this.#shown,
       earlier: this.#loaded?.earlier,
+      findContradicted: () => this.#findContradicted(),
+      onAnswered: (contradicted: ReadPosts) => this.#onAnswered(contradicted),
     };
     const post = await sendPost(sender, content, options);
     if (this.#loaded?.hasNewer) await this.#load("newest");
@@ -113,9 +121,13 @@ export class View implements ConversationView {
     if (this.#loaded === undefined || read.size === 0) return;
     // Only the complete source knows what is unread.
     if (this.#loaded.source !== (await this.#services.sources.complete())) await this.#live.load();
-    const { see, acknowledge } = marksFor(read, this.#loaded);
-    const { unread } = this.#services;
-    await Promise.all([unread.see(this.address, see), unread.acknowledge(this.address, acknowledge)]);
+    const loaded = this.#loaded;
+    const comparison = this.#comparison;
+    const { see, acknowledge } = marksFor(read, loaded);
+    const { unread, endpoint } = this.#services;
+    const change = (stored: ReadPosts | undefined) =>
+      afterReading(stored, readPostsOf(loaded, read, endpoint.address), loaded, comparison);
+    await Promise.all([unread.see(this.address, see, change), unread.acknowledge(this.address, acknowledge)]);
   }
 
   async loadOlder(): Promise<void> {
@@ -175,6 +187,24 @@ export class View implements ConversationView {
     await endpoint.block(agent);
   }
 
+  async #findContradicted(): Promise<ReadPosts | undefined> {
+    // She can answer early rows, which are compared with nothing.
+    if (this.#loaded && this.#loaded.source !== (await this.#services.sources.complete())) await this.#live.load();
+    return this.#comparison?.result === "contradicted" ? this.#comparison.read : undefined;
+  }
+
+  /** From now on, the present posts count as those that she has read. After a failure, the warning stays. */
+  async #onAnswered(contradicted: ReadPosts): Promise<void> {
+    const { unread, endpoint } = this.#services;
+    const next = this.#loaded && readPostsOf(this.#loaded, new Set(), endpoint.address);
+    const isAnswered = (stored: ReadPosts | undefined) =>
+      isSame(contradicted, stored) || isSame(unmatchable(contradicted), stored);
+    await unread
+      .changeReadPosts(this.address, (stored) => (isAnswered(stored) ? next : stored))
+      .then(() => this.#live.load())
+      .catch(endpoint.log.onFailure("marking posts as read"));
+  }
+
   /** The move that shows the row with this key. */
   async #moveTo(key: string): Promise<Move> {
     const { endpoint } = this.#services;
@@ -228,8 +258,13 @@ export class View implements ConversationView {
     this.#roster.refresh().catch(() => undefined);
     // Without a subscriber, the view follows no events.
     if (!this.isWatched) this.#loader.take("unknown");
+    const reading = source.readPostsIn(address);
+    // Expected: the error that this read throws below, once the loader has ended.
+    reading.catch(() => undefined);
     const loaded = await this.#loader.read(source, move);
     checkMembership(this.#written, loaded.members, endpoint);
+    const read = await reading;
+    this.#comparison = read && (await this.#readCheck.compare(read, loaded));
     if (!this.isWatched || source !== this.#loaded?.source) this.#grace.reset();
     this.#loaded = loaded;
     const { rows, hasOlder, hasNewer, unread, members, isEnded } = loaded;
@@ -247,6 +282,7 @@ export class View implements ConversationView {
       members: members.map((member) => ({ ...member, isAwaited: awaited.includes(member.agent) })),
       awaitedSince: awaited.length > 0 ? wait?.since : undefined,
       invitation: invitation && this.#shownInvitation(invitation, loaded),
+      isContradicted: this.#comparison?.result === "contradicted",
       isFull: endpoint.state.quotas.some((event) => event.kind === "quota" && event.address === address),
       isBlocked: await people.isBlocked(address, blocked),
       isEnded,

@@ -4,12 +4,12 @@
  */
 import type { Address } from "./types.js";
 
-/** The hashes of the posts that were read before they were certified. */
+/** The posts that were read before they were certified: a `Seen`. */
 export const SEEN = "conversations/seen/";
 /** The conversation's position in the list: a `Latest`. */
 export const LATEST = "conversations/latest/";
 
-/** The address of a large group is longer than a key may be. Two groups that share a key share both values, which can only misplace them in the list. */
+/** The address of a large group is longer than a key may be. Two groups that share a key share both values, which can misplace them in the list, or mark a post needlessly. */
 const shortened = (address: Address): string => address.slice(0, 1_000);
 
 export const seenKey = (address: Address): string => SEEN + shortened(address);

@@ -19,6 +19,7 @@ export const LOADING: ConversationSnapshot = {
   members: [],
   awaitedSince: undefined,
   invitation: undefined,
+  isContradicted: false,
   isFull: false,
   isBlocked: false,
   isEnded: false,

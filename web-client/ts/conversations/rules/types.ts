@@ -104,6 +104,11 @@ export interface ConversationSnapshot extends LoadState {
   /** Since when the members with `isAwaited` are awaited, by the backend's clock. `undefined` if none is, or if the store has no such time. */
   readonly awaitedSince: number | undefined;
   readonly invitation: ConversationInvitation | undefined;
+  /**
+   * Uncertified posts that were marked as read have changed since, perhaps during an earlier visit or above the loaded rows. Warn the
+   * person: her next post gets a mark. Sending it ends this state.
+   */
+  readonly isContradicted: boolean;
   /** A member has used up its storage quota. The conversation is not read until {@link ConversationActions.accept}. */
   readonly isFull: boolean;
   /** The other member of two is blocked, so the list has it apart. {@link ConversationActions.accept} ends the block. */

@@ -83,7 +83,7 @@ export function useReadProgress(
   useLayoutEffect(() => {
     if (hasNewest) shownRows.see(rows, seen);
   }, [hasNewest, shownRows, rows, seen]);
-  const isContradicted = hasNewest && shownRows.isContradictedBy(rows);
+  const isContradicted = view.isContradicted || (hasNewest && shownRows.isContradictedBy(rows));
 
   const getSeen = useStableCallback(() => (isLoading ? undefined : shownRows.forPost(rows, seen)));
   const onAnswer = useStableCallback(() => {

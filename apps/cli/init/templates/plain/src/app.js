@@ -62,10 +62,10 @@ function chat(endpoint) {
   // The view has the stored posts and the new ones, in every tab.
   const talk = conversation(endpoint, `agent:${to}`);
   const shownRows = new ShownRows(endpoint.address);
-  talk.subscribe(({ rows, hasOlder, error }) => {
+  talk.subscribe(({ rows, hasOlder, isContradicted, error }) => {
     show(rows);
     shownRows.see(rows);
-    element("changed").hidden = !shownRows.isContradictedBy(rows);
+    element("changed").hidden = !isContradicted && !shownRows.isContradictedBy(rows);
     element("older").hidden = !hasOlder;
     showPassing(error);
     talk.markRead().catch(showPassing);
