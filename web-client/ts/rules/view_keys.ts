@@ -5,7 +5,7 @@
 import type { Address } from "./types.js";
 
 /** The posts that were read before they were certified: a `Seen`. */
-export const SEEN = "conversations/seen/";
+export const SEEN = "conversations/read/";
 /** The conversation's position in the list: a `Latest`. */
 export const LATEST = "conversations/latest/";
 
