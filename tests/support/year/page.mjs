@@ -33,7 +33,6 @@ export class Page {
   /** The list, once the user has looked at it, and `since` when. */
   list;
   #world;
-  #runningMarks = 0;
   #endpoint;
 
   /** `label` names the author of its posts. */
@@ -120,11 +119,8 @@ export class Page {
       for (const { hash } of rows) if (marks.get(hash) !== "read") marks.set(hash, state);
     };
     mark("reading");
-    // A call does not wait for the rows that an earlier one is still marking, and a closing page loses those (decision 0067).
-    const isAlone = this.#runningMarks++ === 0;
     const { error } = await this.#call("marking as read", { side }, () => view.markRead(rows));
-    this.#runningMarks -= 1;
-    if (error === undefined && isAlone) mark("read");
+    if (error === undefined) mark("read");
   }
 
   /** `choice` is `accept` or `block`. */

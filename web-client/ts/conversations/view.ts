@@ -50,6 +50,8 @@ export class View implements ConversationView {
   #comparison: Comparison | undefined;
   /** The rows that the app has taken last. `send` and `markRead` assume that the person has seen these. */
   #shown: readonly Row[] = [];
+  /** The writes of the running calls of `markRead`. */
+  readonly #markings = new Set<Promise<unknown>>();
   /** The first post of a waiting invitation. */
   #preview: "unknown" | "loading" | { readonly text: string } = "unknown";
   readonly #grace = new GracePeriod();
@@ -127,7 +129,9 @@ export class View implements ConversationView {
     const { unread, endpoint } = this.#services;
     const change = (stored: ReadPosts | undefined) =>
       afterReading(stored, readPostsOf(loaded, read, endpoint.address), loaded, comparison);
-    await Promise.all([unread.see(this.address, see, change), unread.acknowledge(this.address, acknowledge)]);
+    const marking = Promise.all([unread.see(this.address, see, change), unread.acknowledge(this.address, acknowledge)]);
+    // The rows of an earlier call look read before they are stored, so this one has left them out.
+    await Promise.all(this.#markings.add(marking)).finally(() => this.#markings.delete(marking));
   }
 
   async loadOlder(): Promise<void> {
