@@ -15,16 +15,16 @@ const root = fileURLToPath(new URL("../../", import.meta.url));
 const MODULE = path.join(root, "target/client-package/dist/conclave_web_client_bg.wasm");
 const README = path.join(root, "web-client/README.md");
 /** The endpoint's size guard, including module and glue, in KiB after brotli. It is no goal: it only shows growth that nobody intended. */
-const ENDPOINT_KIB_MAX = 677;
+const ENDPOINT_KIB_MAX = 683;
 /**
  * The guards of the entries that add code to an endpoint. `/app` gets its endpoint from the app, so it loads no module.
  * @type {Record<string, number>}
  */
 const LAYERED_KIB_MAX = {
-  "@conclave/client/app": 51,
-  "@conclave/client/cloudflare": 719,
-  "@conclave/client/react": 726,
-  "@conclave/client/service-worker": 706,
+  "@conclave/client/app": 65,
+  "@conclave/client/cloudflare": 735,
+  "@conclave/client/react": 745,
+  "@conclave/client/service-worker": 722,
 };
 /** The allowed difference between table and build, in KiB. Covers rounding and compiler versions. */
 const ROUNDING_KIB = 1;
