@@ -48,7 +48,8 @@ export function postItem(row) {
   return make(
     "li",
     `${mine ? "mine" : "theirs"} ${status}`,
-    row.followsGap && make("mark", "", "More posts may still appear above. If you write before they do, your post will be marked."),
+    row.followsGap &&
+      make("mark", "", "More posts may still appear above. If you write before they do, your post will be marked."),
     row.quotation && quote(row.quotation),
     ...row.parts.map(part),
     ...row.marks.map(({ kind }) => make("mark", kind, MARKS[kind])),
