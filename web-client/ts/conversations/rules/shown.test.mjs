@@ -46,7 +46,8 @@ const kindsOf = (yes, shown) => shown.find(({ hash }) => hash === yes.hash).mark
 /** The kinds of a post's marks in a history, on which the page and the report must agree. */
 function marksOf(yes, history) {
   const posts = certified(history);
-  const kinds = kindsOf(yes, reportMessages({ verified: true, complete: [], states: [], members: [], posts }));
+  const messages = reportMessages({ verified: true, complete: [], states: [], members: [], posts });
+  const kinds = messages[history.findIndex(({ hash }) => hash === yes.hash)].marks.map(({ kind }) => kind);
   assert.deepEqual(kindsOf(yes, rowsOf(posts)), kinds);
   return kinds;
 }
@@ -201,7 +202,7 @@ test("whatever liars have certified, a yes is unmarked only below what its autho
     for (const index of entries.keys()) rowsOf([...entries.slice(0, index), ...announced(pending)], {}, cache);
     assert.deepEqual(rowsOf(entries, {}, cache), rowsOf(entries));
   };
-  fc.assert(fc.property(postsNamed("old"), postsNamed("new"), LIES, fc.nat(12), fc.nat(8), property), RUNS);
+  return fc.assert(fc.property(postsNamed("old"), postsNamed("new"), LIES, fc.nat(12), fc.nat(8), property), RUNS);
 });
 
 test("honest posts are never called a replacement, however they interleave and cross", () => {
@@ -216,5 +217,5 @@ test("honest posts are never called a replacement, however they interleave and c
     ]);
   };
   const turns = fc.array(fc.constantFrom(ANN, BEN, CEM));
-  fc.assert(fc.property(postsNamed("old"), postsNamed("new"), postsNamed("later"), turns, property), RUNS);
+  return fc.assert(fc.property(postsNamed("old"), postsNamed("new"), postsNamed("later"), turns, property), RUNS);
 });
