@@ -12,7 +12,7 @@ const typed = (text, seen = []) => new Draft().edit({ text }, seen);
 
 test("no order of typing, sending, failing and retrying loses or doubles a word or a file", () => {
   const step = fc.tuple(fc.constantFrom("type", "attach", "submit", "fail", "store", "retry", "takeBack"), fc.nat(3));
-  fc.assert(
+  return fc.assert(
     fc.property(fc.array(step, { size: "medium" }), (steps) => {
       let draft = new Draft();
       const written = [];
