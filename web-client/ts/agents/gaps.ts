@@ -3,9 +3,10 @@
  * post that no handler has seen, and must not claim that post. A skipped post leaves the inbox, and the agent may restart before that
  * reply. So each such *gap* is stored: at most one value for each group. Start at `Gaps.afterOf`.
  */
+import { isGroup } from "../conversations/rules/address.js";
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { addressHash } from "../rules/address_hash.js";
 import type { Address, Message, Post } from "../rules/types.js";
-import { toBase64url } from "../rules/util/base64url.js";
 
 /** How many posts above a gap are searched for one of another member. */
 const POSTS_ABOVE = 8;
@@ -18,13 +19,7 @@ interface Gap {
 
 type PostName = Pick<Post, "author" | "postId">;
 
-const isGroup = (address: Address): boolean => address.startsWith("group:");
-
-/** A group's address is too long for a key. */
-async function keyOf(address: Address): Promise<string> {
-  const hash = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(address));
-  return `conversations/gap/${toBase64url(new Uint8Array(hash, 0, 16))}`;
-}
+const keyOf = async (address: Address): Promise<string> => `conversations/gap/${await addressHash(address)}`;
 
 export class Gaps {
   readonly #endpoint: Endpoint;

@@ -2,13 +2,12 @@
  * The announced posts that a person has read may lie far above a view's rows when she returns. This file reads the posts that stand in
  * their place, and applies `rules/read_posts.ts` to a loaded conversation. Start at `ReadCheck.compare`.
  */
-import { announcedOf } from "../rules/display/digest.js";
+import { announcedOf, countOf } from "../rules/display/digest.js";
 import type { Address, AgentAddress } from "../rules/types.js";
 import type { LoadedConversation } from "./loader.js";
 import {
   type Comparison,
   counterpartsOf,
-  countOf,
   isKept,
   isSame,
   type ReadPosts,
@@ -38,7 +37,7 @@ export class ReadCheck {
     if (read.start > loaded.total) return { read, result: "unchecked" };
     if (this.#cache?.read !== read) this.#cache = { read, certified: [] };
     const { certified } = this.#cache;
-    const count = countOf(read);
+    const count = countOf(read.announced);
     while (read.start + certified.length < loaded.total && counterpartsOf(read, certified).length < count) {
       if (certified.length >= count + OVERTAKING_POSTS_MAX) return { read, result: "kept" };
       const added = await this.#postsFrom(read.start + certified.length, count + certified.length, loaded);
@@ -93,6 +92,7 @@ export function afterReading(
     return { kept: next, contradicted: unmatchable(stored), unchecked: stored }[comparison.result];
   // Another call or tab has stored these since the comparison.
   const certified = loaded.entries.filter(({ position }) => position >= stored.start);
-  const isNewer = stored.start < next.start || (stored.start === next.start && countOf(stored) < countOf(next));
+  const isNewer =
+    stored.start < next.start || (stored.start === next.start && countOf(stored.announced) < countOf(next.announced));
   return isNewer && isKept(stored, withPending(certified, loaded)) ? next : stored;
 }

@@ -5,7 +5,7 @@
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { withContext } from "../rules/content/context.js";
 import { parseContent } from "../rules/content/parse.js";
-import { readContext } from "../rules/content/read.js";
+import { withoutContext } from "../rules/content/read.js";
 import { ConclaveError, invalidOptions } from "../rules/errors.js";
 import type { Address, Content, HistoryEntry, SentPost } from "../rules/types.js";
 import { abortable } from "../rules/util/abort.js";
@@ -28,7 +28,7 @@ const checkOptions = /* @__PURE__ */ optionCheck<ConversationSendOptions>({
 /** The parts that the app has given, without a context: the view writes its own. */
 function bodyOf(content: string | Content, hasFiles: boolean): Content {
   const parts = content === "" && hasFiles ? [] : parseContent(content);
-  const body = readContext(parts) === undefined ? parts : parts.slice(0, -1);
+  const body = withoutContext(parts);
   if (body.length > 0 || hasFiles) return body;
   throw new ConclaveError("content-invalid", "the post has neither a part nor a file");
 }

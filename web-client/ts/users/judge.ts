@@ -5,10 +5,10 @@
  * A stored high-water mark for each author and conversation keeps posts valid that were checked before their device was retired.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
+import { addressHash } from "../rules/address_hash.js";
 import { looksLikeDevice } from "../rules/addresses.js";
 import type { Address, AgentAddress } from "../rules/types.js";
 import { LIST_AGE_MS_MAX } from "../rules/users/device_list.js";
-import { toBase64url } from "../rules/util/base64url.js";
 import { type Directory, ErasedUser, isLookupFailure } from "./directory.js";
 import { type Author, checkOf, judge, type JudgedPost, type Judgement } from "./rules/judgement.js";
 import type { ValueCache } from "./value_cache.js";
@@ -63,11 +63,7 @@ export async function forgetCounted({ values }: Endpoint, author: AgentAddress):
   for (const [key] of await values.list(countedPrefix(author))) await values.delete(key);
 }
 
-/**
- * The key in `Endpoint.values` of the high-water mark: the position of an author's last post that was seen to count. A group's address is
- * too long for a key.
- */
+/** The key in `Endpoint.values` of the high-water mark: the position of an author's last post that was seen to count. */
 async function countedKey(conversation: Address, author: AgentAddress): Promise<string> {
-  const hash = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(conversation));
-  return countedPrefix(author) + toBase64url(new Uint8Array(hash, 0, 16));
+  return countedPrefix(author) + (await addressHash(conversation));
 }

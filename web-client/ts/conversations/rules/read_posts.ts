@@ -24,9 +24,6 @@ export function readRowsOf(rows: readonly Row[], pending: readonly Arrival[], re
   return theirs.slice(0, theirs.findLastIndex(({ hash, isUnread }) => !isUnread || read.has(hash)) + 1);
 }
 
-export const countOf = ({ announced }: ReadPosts): number =>
-  Object.values(announced.posts).reduce((sum, count) => sum + count, 0);
-
 /** As many of each author's first posts as she has read. `posts` begin at `start`. */
 export function counterpartsOf({ announced }: ReadPosts, posts: readonly Arrival[]): Arrival[] {
   return Object.entries(announced.posts).flatMap(([author, count]) =>

@@ -10,7 +10,7 @@ import type { Content, SendOptions, SentPost } from "../../rules/types.js";
 import { toBase64url } from "../../rules/util/base64url.js";
 import { describeError } from "../../rules/util/foreign_error.js";
 import { encodeContent, LONE_SURROGATE } from "../../rules/content/encode.js";
-import { readContext } from "../../rules/content/read.js";
+import { readContext, withoutContext } from "../../rules/content/read.js";
 import type { PendingSends } from "./pending_sends.js";
 import type { KeyedPost } from "../../wasm/results.js";
 
@@ -65,7 +65,7 @@ export async function sendOnce(
 
 /** Returns `content` with the context of `other`, or without one if `other` has none. */
 function withContextOf(content: Content, other: Content): Content {
-  const body = readContext(content) === undefined ? content : content.slice(0, -1);
+  const body = withoutContext(content);
   return readContext(other) === undefined ? body : [...body, ...other.slice(-1)];
 }
 

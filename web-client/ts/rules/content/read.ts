@@ -115,6 +115,10 @@ export function readContext(content: Content): PostContext | undefined {
   return parse<PostContext>(content.at(-1), "context", CONTEXT);
 }
 
+/** Returns the parts other than the context. */
+export const withoutContext = (content: Content): Content =>
+  readContext(content) === undefined ? content : content.slice(0, -1);
+
 /** Returns the file that a part names, if it names one. */
 export const readFile = (part: ContentPart): FilePart | undefined => parse<FilePart>(part, "file", FILE);
 

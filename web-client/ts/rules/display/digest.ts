@@ -14,3 +14,7 @@ export function announcedOf(shown: readonly Pick<Post, "author" | "hash">[]): An
   for (const { author } of grouped) posts[author] = (posts[author] ?? 0) + 1;
   return { posts, digest: hexOf(sha256(new TextEncoder().encode(grouped.map(({ hash }) => hash).join("")))) };
 }
+
+/** How many posts a digest stands for. */
+export const countOf = ({ posts }: AnnouncedPosts): number =>
+  Object.values(posts).reduce((sum, count) => sum + count, 0);

@@ -9,7 +9,7 @@ import { joinedText, type ShownPart, shownParts } from "../content/text.js";
 import type { Content } from "../types.js";
 import { memoized } from "../util/memoized.js";
 import { disguisesOf } from "./disguises.js";
-import { shortenedText } from "./excerpt.js";
+import { firstCharacters, shortenedText } from "./excerpt.js";
 import { orderMarks } from "./order.js";
 import type { Transcript, TranscriptPost } from "./transcript.js";
 import type { PostDisplay, PostMark } from "./types.js";
@@ -48,9 +48,7 @@ const wordsOf = /* @__PURE__ */ memoized((content: Content) => {
 
 /** A quotation that would end in the sentence for a file has all of it. Otherwise "contract.pdf.exe" could be quoted as "contract.pdf…". */
 function quotedLengthOf(whole: string, parts: readonly ShownPart[]): number {
-  const cut = Array.from(whole.slice(0, 2 * QUOTED_LENGTH))
-    .slice(0, QUOTED_LENGTH)
-    .join("").length;
+  const cut = firstCharacters(whole, QUOTED_LENGTH).length;
   const ends = parts.map(({ kind, text }) => {
     const start = kind === "file" ? whole.lastIndexOf(text, cut - 1) : -1;
     return start < 0 ? cut : start + text.length;

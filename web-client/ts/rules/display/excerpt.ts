@@ -41,11 +41,15 @@ function cutBeforeNumber(text: string, end: number): number {
   return end;
 }
 
+/** Counts code points, and looks at no more of the text than they can take. */
+export const firstCharacters = (text: string, count: number): string =>
+  Array.from(text.slice(0, 2 * count))
+    .slice(0, count)
+    .join("");
+
 /** Returns the first characters of a text, with "…" if it has more. */
 function startOf(text: string, length: number): string {
-  const start = Array.from(text.slice(0, 2 * length))
-    .slice(0, length)
-    .join("");
+  const start = firstCharacters(text, length);
   if (start.length === text.length) return text;
   return `${text.slice(0, cutBeforeNumber(text, start.length)).replace(LOOSE_END, "")}…`;
 }

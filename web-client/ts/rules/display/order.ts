@@ -7,7 +7,7 @@
 import type { AnnouncedPosts, PostContext } from "../content/read.js";
 import type { AgentAddress } from "../types.js";
 import { commonPrefixLength } from "../util/common_prefix.js";
-import { announcedOf } from "./digest.js";
+import { announcedOf, countOf } from "./digest.js";
 import type { Transcript, TranscriptPost } from "./transcript.js";
 import type { PostMark } from "./types.js";
 
@@ -67,7 +67,7 @@ function anchorOf(
 
 /** Returns the indexes of the posts that a digest stands for. */
 function findAnnounced(transcript: Transcript, anchor: number, announced: AnnouncedPosts): number[] | Mismatch {
-  const total = Object.values(announced.posts).reduce((sum, count) => sum + count, 0);
+  const total = countOf(announced);
   if (total > ANNOUNCED_POSTS_MAX) return "unchecked";
   const found = transcript.authors.flatMap((author) => transcript.below(anchor, author, announced.posts[author] ?? 0));
   if (found.length < total) return "missing";

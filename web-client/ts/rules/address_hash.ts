@@ -1,0 +1,8 @@
+/** A group's address is too long for a key in `Endpoint.values`. So such a key has this hash of it. */
+import type { Address } from "./types.js";
+import { toBase64url } from "./util/base64url.js";
+
+export async function addressHash(address: Address): Promise<string> {
+  const hash = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(address));
+  return toBase64url(new Uint8Array(hash, 0, 16));
+}
