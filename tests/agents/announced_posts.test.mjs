@@ -39,8 +39,8 @@ class Page {
   async open(options) {
     this.endpoint = await Endpoint.open({ ...placeOf(this.name), ...options });
     this.view = conversation(this.endpoint, this.address);
-    this.unsubscribe = this.view.subscribe(({ rows, isContradicted }) => {
-      if (isContradicted) this.everMarked.add("contradicted");
+    this.unsubscribe = this.view.subscribe(({ rows, changedRows }) => {
+      if (changedRows.length > 0) this.everMarked.add("contradicted");
       for (const kind of rows.flatMap(kindsOf)) this.everMarked.add(kind);
     });
   }
@@ -166,11 +166,11 @@ for (const [act, change] of Object.entries({
     await ben.certify(group, reminder);
     await ann.read("I am waiting", "certified");
     await ann.reopen();
-    const { isContradicted } = await ann.view.load();
+    const { changedRows } = await ann.view.load();
     await ann.view.send(YES);
-    assert.deepEqual([await ann.outcome(), isContradicted], [marked("other-posts"), true]);
+    assert.deepEqual([await ann.outcome(), changedRows.length], [marked("other-posts"), 1]);
     await ann.reopen();
-    assert.equal((await ann.view.load()).isContradicted, false);
+    assert.deepEqual((await ann.view.load()).changedRows, []);
   });
 
 test("among three, a yes to the announced posts of two honest members is never marked", async (t) => {
@@ -208,18 +208,30 @@ test("among four, a yes is marked if a better offer was announced while she type
   assert.deepEqual(await ann.outcome(), marked("missing"));
 });
 
-test("a yes that she writes below the gap of a preview is marked", async (t) => {
-  const { group, ben, ann } = await meet(t, "cem", "dora");
+/** Among four, Ben has 40 posts certified while Ann is away. */
+async function fallBehind(t) {
+  const meeting = await meet(t, "cem", "dora");
+  const { group, ben, ann } = meeting;
   await ann.endpoint.settled({ quietMs: 0 });
   await ann.close();
   for (let at = 0; at < 40; at++) await ben.endpoint.send(group, post(`Clause ${at}`));
-  await ben.endpoint.send(group, post(QUESTION));
+  return meeting;
+}
 
+/** Opens a page so that it has only a preview of the newest posts. Returns the function that lets it catch up. */
+async function openWithPreview(t, page) {
   const link = await Relay.start(machine.url);
   t.after(() => link.stop());
   // The stream's first frame passes, and its second does not.
   const release = link.holdSubscriptionsAfter(250_000);
-  await ann.open({ url: link.url, confirmAddress: true });
+  await page.open({ url: link.url, confirmAddress: true });
+  return release;
+}
+
+test("a yes that she writes below the gap of a preview is marked", async (t) => {
+  const { group, ben, ann } = await fallBehind(t);
+  await ben.endpoint.send(group, post(QUESTION));
+  const release = await openWithPreview(t, ann);
   await ann.row(QUESTION, "sent");
   const shown = ann.view.get().rows;
   await ann.view.send(YES, { shown });
@@ -227,3 +239,48 @@ test("a yes that she writes below the gap of a preview is marked", async (t) => 
   assert.deepEqual(await ann.outcome(), marked("other-posts"));
   assert.equal(shown.filter(({ followsGap }) => followsGap).length, 1);
 });
+
+test("a yes is marked if an offer that she has read in a preview is replaced before her next visit", async (t) => {
+  const { group, ben, ann } = await fallBehind(t);
+  const [offer, question] = await ben.announce(group, [OFFER, QUESTION].map(post));
+  const release = await openWithPreview(t, ann);
+  await ann.read(QUESTION, "sent");
+  release();
+  await ann.read("Clause 39", "certified");
+  await ann.close();
+  await ben.certify(group, [{ ...offer, content: post(LOWER_OFFER) }, question]);
+  await ann.open({ confirmAddress: true });
+  await ann.read(QUESTION, "certified");
+  await ann.view.send(YES);
+  assert.deepEqual(await ann.outcome(), marked("other-posts"));
+});
+
+test("a yes is marked if an offer is replaced before her first key, also in an app that marks nothing as read", async (t) => {
+  const { group, ben, ann } = await meet(t);
+  await ann.row("Hello", "certified");
+  const [offer] = await ben.announce(group, [post(OFFER)]);
+  await ann.row(OFFER, "sent");
+  await ben.certify(group, [{ ...offer, content: post(LOWER_OFFER) }]);
+  const { key } = await ann.row(LOWER_OFFER, "certified");
+  const { changedRows } = ann.view.get();
+  await ann.view.send(YES);
+  assert.deepEqual([await ann.outcome(), changedRows], [marked("other-posts"), [key]]);
+});
+
+for (const loadsIt of [false, true])
+  test(`a correction is buried above her page: ${loadsIt ? "she loads it, and her yes is green" : "she is warned, and her yes is marked"}`, async (t) => {
+    const { group, ben, ann } = await meet(t);
+    await ben.endpoint.send(group, post(OFFER));
+    await ann.read(OFFER, "certified");
+    ann.unsubscribe();
+    const clauses = Array.from({ length: ann.endpoint.limits.rowsPerPage }, (_, at) => `Clause ${at}`);
+    for (const text of [LOWER_OFFER, ...clauses, QUESTION]) await ben.endpoint.send(group, post(text));
+    await ann.reopen();
+    await ann.read(QUESTION, "certified");
+    await ann.reopen();
+    const before = await ann.view.load();
+    if (loadsIt) await ann.view.loadOlder();
+    await ann.view.send(YES, { shown: ann.view.get().rows });
+    assert.deepEqual(await ann.outcome(), loadsIt ? GREEN : marked("other-posts"));
+    assert.deepEqual([before.unread, before.rows[0].followsGap, ann.view.get().rows[0].followsGap], [0, true, false]);
+  });

@@ -99,7 +99,7 @@ const SCRIPTS = {
   "docs/conversations.md": {
     addressWith: certifiesOffer,
     onReadable: (code) => stage.run(code).then(() => stage.prints(/\[\]/)),
-    ShownRows: async (code, { endpoint }) => {
+    changedRows: async (code, { endpoint }) => {
       const ida = await stage.open("user:ida");
       await stage.run(code, { endpoint, deal: await dealOf(endpoint, ida) });
       await hasText(ida, endpoint.address, "Yes");

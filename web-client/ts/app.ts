@@ -15,7 +15,6 @@ export { serve } from "./app/serve.js";
 export type * from "./agents/types.js";
 export { addressWith } from "./app/address_with.js";
 export { conversation, conversations } from "./app/conversations.js";
-export { ShownRows } from "./conversations/rules/shown_rows.js";
 export type * from "./conversations/types.js";
 export {
   acceptDevice,

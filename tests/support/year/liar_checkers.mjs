@@ -10,7 +10,7 @@ export const LIAR_CHECKERS = {
   "no honest member's posts are called changed": (world) =>
     function* () {
       for (const { page, side, snapshot } of visitsOf(world))
-        if (snapshot.isContradicted && !canChange(side.topic)) yield `${describe(page, side)} has isContradicted`;
+        if (snapshot.changedRows.length > 0 && !canChange(side.topic)) yield `${describe(page, side)} has changedRows`;
     },
 
   "a reply's marks say whether it stands below what its author was shown": (world) => {
@@ -40,8 +40,8 @@ export const LIAR_CHECKERS = {
 
 const canChange = (topic) => topic.hasLiar || topic.hasDroppedNotice;
 
-/** Whether a reply says that posts had changed after its author read them. */
-const admitsChange = ({ content }) => /^0+$/.test(content.at(-1).value?.announced?.digest);
+/** Whether a reply says that posts had changed, or were never shown. */
+const admitsChange = ({ content }) => content.at(-1).value?.otherPosts === true;
 
 /** The rows, below the older posts that are not loaded. Those count as shown. */
 const withOlder = (topic, rows) => [...topic.published.slice(0, rows[0]?.entry?.position ?? 0), ...rows];
@@ -54,7 +54,7 @@ function* problemsOfRows(world, topic, rows) {
   const older = posts.length - rows.length;
   for (const [index, row] of rows.entries()) {
     // The shop's view may hide a device's posts, and says so.
-    if (row.followsGap) return;
+    if (row.followsGap && index > 0) return;
     // A reply with nobody's row above it seems to answer nothing.
     const isAlone = older > 0 && rows.slice(0, index).every(({ author }) => author === row.author);
     if (!isAlone || row.marks.length > 0) yield* problemsOfReply(world, topic, row, posts.slice(0, older + index));
@@ -72,7 +72,7 @@ function* problemsOfReport(world, side) {
 /** No member chooses how two authors interleave, so each author's posts are compared by themselves. */
 function* problemsOfReply(world, topic, reply, above) {
   const name = nameOf(reply);
-  const rows = world.shownRows.get(name);
+  const { rows, hasUnreadAbove } = world.shownRows.get(name) ?? {};
   // The liar and the shop's handler have no page.
   if (rows === undefined) return;
   const shown = withOlder(topic, rows);
@@ -81,7 +81,7 @@ function* problemsOfReply(world, topic, reply, above) {
   const isAsShown = continues(above, shown) && continues(shown, above);
   const kinds = reply.marks.map(({ kind }) => kind);
   if ((!isAsShown || admitsChange(reply)) && kinds.length === 0) yield `does not mark "${name}"`;
-  if (admitsChange(reply) && canChange(topic)) return;
+  if (admitsChange(reply) && (canChange(topic) || hasUnreadAbove)) return;
 
   // Below a gap, or on a page with only her own posts, she may not have seen the older ones.
   const hasGap = rows.some(({ followsGap }) => followsGap);

@@ -104,7 +104,11 @@ export class Page {
       ...(isLong ? [PADDING] : []),
       ...(world.time.draw(4) === 0 ? [DATA] : []),
     ];
-    world.shownRows.set(name, view.get().rows);
+    const { rows } = view.get();
+    const older = side.history.slice(0, rows[0]?.entry?.position);
+    const isUnread = ({ author, hash }) =>
+      author !== this.#endpoint.address && world.readMarksOf(side).get(hash) !== "read";
+    world.shownRows.set(name, { rows, hasUnreadAbove: older.some(isUnread) });
     const facts = { side, isFirst: side.phase !== "stored" };
     const { value } = await this.#call(name, facts, () => view.send(content), facts.isFirst ? FIRST_POST_MS : 0);
     if (value !== undefined) world.posts.push({ name, side, hash: value.hash, at: world.time.now });

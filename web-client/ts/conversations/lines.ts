@@ -188,7 +188,7 @@ class Line {
     // Estimate: it only chooses what is shown.
     const last = loaded && lastOf(loaded.rows, endpoint.now());
     // A post of a preview has no time of arrival yet.
-    if (loaded !== undefined && !loaded.hasPreview) await this.#place(loaded, last);
+    if (loaded?.preview.length === 0) await this.#place(loaded, last);
     const members = loaded?.members ?? (await people.membersOf(address));
     const others = members.filter((member) => !isOwn(member, endpoint));
     if (others.length === 0) return undefined;

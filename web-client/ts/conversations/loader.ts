@@ -10,10 +10,18 @@ import type { HistoryChange } from "./changes.js";
 import { PageCache } from "./page_cache.js";
 import { endingOf, type MemberFacts } from "./rules/membership.js";
 import { RowCache } from "./rules/row_cache.js";
-import { headerOf, inOrder, needsEarlierPosts, type RowFacts, type ShownPost, uncertifiedIn } from "./rules/rows.js";
+import {
+  headerOf,
+  inOrder,
+  isUncertifiedIn,
+  needsEarlierPosts,
+  type RowFacts,
+  type ShownPost,
+  uncertifiedIn,
+} from "./rules/rows.js";
 import { lacksAnchor } from "./rules/shown.js";
 import type { Row, RowHeader } from "./rules/types.js";
-import { readable, unreadOf } from "./rules/unread.js";
+import { buriedOf, readable, unreadOf } from "./rules/unread.js";
 import type { Move } from "./rules/window.js";
 import type { Services } from "./services.js";
 import type { Source } from "./source.js";
@@ -35,13 +43,15 @@ export interface LoadedConversation<R = Row> {
   readonly total: number;
   /** The uncertified posts, also while `hasNewer` leaves out their rows. */
   readonly pending: readonly PostEvent[];
-  /** Whether the last rows are newer than posts that the endpoint has not read yet. */
-  readonly hasPreview: boolean;
+  /** The newest of the posts that the endpoint has not reached yet. */
+  readonly preview: readonly PostEvent[];
   readonly source: Source;
   readonly members: readonly MemberFacts[];
   /** Whether retirements keep this agent from seeing another post certified. */
   readonly isEnded: boolean;
   readonly unread: number;
+  /** The hash of the first unread post above the rows. */
+  readonly buried: string | undefined;
   /** The entries of the inbox that `markRead` may acknowledge, oldest first. None is newer than the loaded history. */
   readonly deliveries: readonly Unacknowledged[];
 }
@@ -55,6 +65,8 @@ export class ConversationLoader {
   #arrivals = new Map<string, number>();
   /** The source of the last read, and the posts whose times it has looked up. */
   #last: { readonly source: Source; readonly posts: readonly ShownPost[] } | undefined;
+  /** How many posts were certified at the last read. */
+  #total = 0;
 
   /** It reads at most `earlierMax` posts above its window. */
   constructor(services: Services, address: Address, pageSize: number, earlierMax = 0) {
@@ -97,6 +109,11 @@ export class ConversationLoader {
     const uncertified = [...pending, ...preview];
     const marks = await source.marksOf(address, uncertified.length > 0);
     const { entries, total, window } = await this.#pages.read(source, move, listed);
+    const hasJumped = window.start > this.#total;
+    this.#total = total;
+    // One that is certified above the window by now would seem to be its author's next post.
+    if (hasJumped && !uncertified.every(isUncertifiedIn(endpoint.state, address)))
+      return this.#read(source, "stay", rowsOf);
     const hasNewer = window.end < total;
     const members = await people.membersOf(address);
     const all = inOrder(entries, hasNewer ? [] : uncertified);
@@ -121,11 +138,12 @@ export class ConversationLoader {
       hasNewer,
       total,
       pending,
-      hasPreview: preview.length > 0,
+      preview,
       source,
       members,
       isEnded: ending !== undefined,
       unread: unread.size,
+      buried: window.start > 0 ? buriedOf(unread, { entries, hasNewer, deliveries }) : undefined,
       deliveries,
     };
   }

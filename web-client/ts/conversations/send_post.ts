@@ -12,8 +12,8 @@ import { abortable } from "../rules/util/abort.js";
 import { isBlob } from "../rules/util/kinds.js";
 import { optionCheck } from "../rules/util/options.js";
 import type { Roster } from "./roster.js";
-import { type ReadPosts, unmatchable } from "./rules/read_posts.js";
-import { contextOfLater, contextOfShown } from "./rules/shown.js";
+import type { Doubts } from "./rules/recollection.js";
+import { contextOfDoubts, contextOfLater, contextOfShown } from "./rules/shown.js";
 import type { Row } from "./rules/types.js";
 import type { ConversationSendOptions } from "./types.js";
 
@@ -42,15 +42,14 @@ interface Sender {
   readonly lastShown: readonly Row[];
   /** See `LoadedConversation.earlier`. */
   readonly earlier: readonly HistoryEntry[] | undefined;
-  /** Finds the posts that she had read, if they have changed since. */
-  readonly findContradicted: () => Promise<ReadPosts | undefined>;
-  /** Called when a stored post says so. It must not reject. */
-  readonly onAnswered: (contradicted: ReadPosts) => Promise<void>;
+  readonly findDoubts: () => Promise<Doubts | undefined>;
+  /** Called when a stored post admits them. It must not reject. */
+  readonly onAdmitted: (doubts: Doubts) => Promise<void>;
 }
 
 /** See `ConversationActions.send`. */
 export function sendPost(
-  { endpoint, address, roster, lastShown, earlier, findContradicted, onAnswered }: Sender,
+  { endpoint, address, roster, lastShown, earlier, findDoubts, onAdmitted }: Sender,
   content: string | Content,
   options: ConversationSendOptions,
 ): Promise<SentPost> {
@@ -71,14 +70,14 @@ export function sendPost(
     }
     await waitForTurn(address, signal);
     await abortable(roster.checkPosting(), signal);
-    const contradicted = await abortable(findContradicted(), signal);
-    const named = contradicted ? { after: contradicted.after, announced: unmatchable(contradicted).announced } : seen;
+    const doubts = await abortable(findDoubts(), signal);
+    const admission = doubts && contextOfDoubts(shown, doubts);
     const at = await endpoint.checkedNow();
     signal?.throwIfAborted();
-    const post = withContext(body, { at, ...named, ...later, ...(replyTo && { replyTo: replyTo.hash }) });
+    const post = withContext(body, { at, ...seen, ...later, ...admission, ...(replyTo && { replyTo: replyTo.hash }) });
     // Without the signal: if the call rejected and the post were still stored, the person would send it twice.
     const sent = await endpoint.send(address, post, { until: "stored" });
-    if (contradicted) await onAnswered(contradicted);
+    if (admission) await onAdmitted(doubts);
     return sent;
   });
 }

@@ -7,13 +7,14 @@ import type { HistoryPage } from "../endpoint/history/history.js";
 import type { EarlyStore } from "../endpoint/opening/early_client.js";
 import type { Address } from "../rules/types.js";
 import { PromiseCache } from "../rules/util/promise_cache.js";
-import { latestKey } from "../rules/view_keys.js";
+import { latestKey, recollectionKey } from "../rules/view_keys.js";
 import type { DeviceCheck } from "../users/rules/judgement.js";
+import { ValueCache } from "../users/value_cache.js";
 import type { Catalog, Listing } from "./catalog.js";
 import type { Changes } from "./changes.js";
 import type { People } from "./people.js";
 import type { Latest } from "./rules/list.js";
-import type { ReadPosts } from "./rules/read_posts.js";
+import type { Note } from "./rules/recollection.js";
 import type { ShownPost } from "./rules/rows.js";
 import type { ReadMarks } from "./rules/unread.js";
 import type { Unacknowledged, Unread } from "./unread.js";
@@ -36,8 +37,8 @@ export interface Source {
   end(address: Address, after: number, limit: number): Promise<Excerpt>;
   /** See `Unread.marksOf`. */
   marksOf(address: Address, hasPending: boolean): Promise<ReadMarks<Unacknowledged>>;
-  /** See `Unread.readPostsIn`. */
-  readPostsIn(address: Address): Promise<ReadPosts | undefined>;
+  /** The stored notes of a conversation's `Recollection`; `undefined` if this source cannot read them. */
+  notesOn(address: Address): Promise<readonly Note[] | undefined>;
   /** See `People.check`. */
   check(address: Address, posts: readonly ShownPost[]): Promise<ReadonlyMap<ShownPost, DeviceCheck>>;
   /** Updates a conversation's position in the list. Resolves with `undefined` if nothing was stored. */
@@ -71,6 +72,7 @@ export function sourcesOf(parts: Parts): Sources {
 }
 
 function completeSource({ endpoint, changes, catalog, people, unread }: Parts): Source {
+  const values = new ValueCache(endpoint);
   const ends = new PromiseCache<Address, Excerpt>(ENDS_MAX);
   changes.watch((affected, change) => change && ends.invalidate(affected));
   const history: Source["history"] = async (address, after, limit) => {
@@ -86,7 +88,7 @@ function completeSource({ endpoint, changes, catalog, people, unread }: Parts): 
     history,
     end: (address, after, limit) => ends.get(address, () => history(address, after, limit)),
     marksOf: (address, hasPending) => unread.marksOf(address, hasPending),
-    readPostsIn: (address) => unread.readPostsIn(address),
+    notesOn: async (address) => (await values.get<Note[]>(recollectionKey(address))) ?? [],
     check: (address, posts) => people.check(address, posts),
     storePosition: (address, change) => endpoint.values.update(latestKey(address), change),
   };
@@ -104,7 +106,7 @@ function earlySource(early: EarlyStore, people: People, complete: Source): Sourc
     history,
     end: history,
     marksOf: async () => ({ deliveries: [], seen: new Set() }),
-    readPostsIn: async () => undefined,
+    notesOn: async () => undefined,
     check: async () => new Map(),
     storePosition: async () => undefined,
   };

@@ -46,7 +46,7 @@ export interface ConversationActions {
    * Marks the `shown` rows and the pages before them as read, in every tab. It acknowledges their deliveries, so `Endpoint.messages`
    * no longer returns them. The default is the rows that `get`, `load` or `subscribe` gave last.
    * For a post that is being certified, it waits up to a second. This tab shows the post as read at once.
-   * If an uncertified one changes later, the snapshot has `isContradicted`.
+   * If an earlier page was unread, the first row keeps `followsGap` until that page is loaded, or the person sends a post.
    */
   markRead(shown?: readonly Row[]): Promise<void>;
   /** Adds 50 older rows, while `hasOlder` is set. */

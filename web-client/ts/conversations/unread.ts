@@ -16,7 +16,6 @@ import { PromiseCache } from "../rules/util/promise_cache.js";
 import { SEEN, seenKey } from "../rules/view_keys.js";
 import type { InboxCursor, PostReader } from "../endpoint/posts/reader.js";
 import { ALL, type Changes, only } from "./changes.js";
-import type { ReadPosts } from "./rules/read_posts.js";
 import { uncertifiedIn } from "./rules/rows.js";
 import type { Arrival, ReadMarks } from "./rules/unread.js";
 
@@ -35,17 +34,6 @@ export interface Unacknowledged extends Arrival {
   readonly address: Address;
 }
 
-/** What is stored for one conversation. It is one value, so that reading a post costs one write. */
-interface Seen {
-  readonly hashes: readonly string[];
-  readonly read?: ReadPosts;
-}
-
-type ReadPostsChange = (stored: ReadPosts | undefined) => ReadPosts | undefined;
-
-const NOTHING_SEEN: Seen = { hashes: [] };
-const seenOf = (hashes: readonly string[], read: ReadPosts | undefined): Seen => ({ hashes, ...(read && { read }) });
-
 export class Unread {
   readonly #endpoint: Endpoint;
   readonly #reader: PostReader;
@@ -53,7 +41,7 @@ export class Unread {
   readonly #reads = new CoalescingTask(() => this.#readInbox());
   /** Each write causes a read, and a read may acknowledge. Side by side, the writes of a conversation would repeat each other's calls. */
   readonly #writes = new KeyedQueue<Address>();
-  readonly #seen = new PromiseCache<Address, Seen>(SEEN_CACHED);
+  readonly #seen = new PromiseCache<Address, ReadonlySet<string>>(SEEN_CACHED);
   /** The hashes of each running call of `see`. They count as read in this tab already. */
   readonly #seeing = new Set<readonly string[]>();
   /** Whether the last call of `see` has failed. A page marks what it shows as unread, so showing the next as read early would loop. */
@@ -109,21 +97,8 @@ export class Unread {
     return this.#writes.run(address, () => this.#acknowledge(deliveries));
   }
 
-  /** The announced posts that the person had read when hashes were last stored. */
-  async readPostsIn(address: Address): Promise<ReadPosts | undefined> {
-    return (await this.#storedIn(address)).read;
-  }
-
-  async changeReadPosts(address: Address, change: ReadPostsChange): Promise<void> {
-    await this.#writes.run(address, () =>
-      this.#endpoint.values.update<Seen>(seenKey(address), ({ hashes, read } = NOTHING_SEEN) =>
-        seenOf(hashes, change(read)),
-      ),
-    );
-  }
-
-  /** Marks posts as read that may not be certified yet. `change` is applied only if a hash must be stored. */
-  async see(address: Address, hashes: readonly string[], change: ReadPostsChange): Promise<void> {
+  /** Marks posts as read that may not be certified yet. */
+  async see(address: Address, hashes: readonly string[]): Promise<void> {
     if (hashes.length === 0) return;
     const isOptimistic = !this.#hasFailed;
     if (isOptimistic) {
@@ -132,7 +107,7 @@ export class Unread {
     }
     try {
       await this.#whileCertifying(new Set(hashes));
-      await this.#writes.run(address, () => this.#storeSeen(address, new Set(hashes), change));
+      await this.#writes.run(address, () => this.#storeSeen(address, new Set(hashes)));
       this.#hasFailed = false;
     } catch (thrown) {
       this.#hasFailed = true;
@@ -158,7 +133,7 @@ export class Unread {
   }
 
   /** Acknowledges the posts that have a delivery by now, and stores the hashes of the others. */
-  async #storeSeen(address: Address, hashes: ReadonlySet<string>, change: ReadPostsChange): Promise<void> {
+  async #storeSeen(address: Address, hashes: ReadonlySet<string>): Promise<void> {
     const { pending, preview } = uncertifiedIn(this.#endpoint.state, address);
     const uncertified = [...pending, ...preview];
     const deliveries = (await this.#currentIndex()).of(address);
@@ -166,22 +141,15 @@ export class Unread {
     const announced = uncertified.filter(isRead).map(({ hash }) => hash);
     const open = new Set([...uncertified, ...deliveries].map(({ hash }) => hash));
     if (announced.length > 0)
-      await this.#endpoint.values.update<Seen>(seenKey(address), ({ hashes: seen, read } = NOTHING_SEEN) => {
+      await this.#endpoint.values.update<string[]>(seenKey(address), (seen = []) => {
         const needed = seen.filter((hash, at) => open.has(hash) || at >= seen.length - SEEN_KEPT);
-        return seenOf([...new Set([...needed, ...announced])].slice(-SEEN_MAX), change(read));
+        return [...new Set([...needed, ...announced])].slice(-SEEN_MAX);
       });
     await this.#acknowledge(deliveries.filter(isRead));
   }
 
-  async #seenIn(address: Address): Promise<ReadonlySet<string>> {
-    return new Set((await this.#storedIn(address)).hashes);
-  }
-
-  #storedIn(address: Address): Promise<Seen> {
-    return this.#seen.get(
-      address,
-      async () => (await this.#endpoint.values.get<Seen>(seenKey(address))) ?? NOTHING_SEEN,
-    );
+  #seenIn(address: Address): Promise<ReadonlySet<string>> {
+    return this.#seen.get(address, async () => new Set(await this.#endpoint.values.get<string[]>(seenKey(address))));
   }
 
   async #acknowledgeSeen(address: Address): Promise<void> {

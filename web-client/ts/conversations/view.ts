@@ -10,15 +10,15 @@ import type { Wait } from "../rules/events.js";
 import type { Address, AgentAddress, Content, GroupAddress, Invitation, SentPost } from "../rules/types.js";
 import { bindMembers } from "../rules/util/proxy.js";
 import { LiveValue } from "./live.js";
-import { afterReading, ReadCheck, readPostsOf } from "./read_check.js";
+import { RecollectionStore } from "./recollection_store.js";
 import { sendPost } from "./send_post.js";
 import { Roster } from "./roster.js";
 import { addressesOf, isGroup } from "./rules/address.js";
 import { GracePeriod, shownAsAwaited } from "./rules/awaited.js";
 import { LOADING } from "./rules/loading.js";
 import { checkMembership } from "./rules/membership.js";
-import { type Comparison, isSame, type ReadPosts, unmatchable } from "./rules/read_posts.js";
-import { keyOf, parseKey, uncertifiedIn } from "./rules/rows.js";
+import type { Doubts } from "./rules/recollection.js";
+import { isUncertifiedIn, keyOf, parseKey, uncertifiedIn } from "./rules/rows.js";
 import type { ConversationInvitation, ConversationSnapshot, Row } from "./rules/types.js";
 import { marksFor } from "./rules/unread.js";
 import type { Move } from "./rules/window.js";
@@ -39,15 +39,13 @@ export class View implements ConversationView {
   readonly #written: Address;
   readonly #services: Services;
   readonly #loader: ConversationLoader;
-  readonly #readCheck: ReadCheck;
+  readonly #recollection: RecollectionStore;
   readonly #roster: Roster;
   readonly #live: LiveValue<ConversationSnapshot>;
   /** How the next read moves the window, which is the loaded range of the history. */
   #move: Move = "stay";
   /** The result of the last read that has succeeded. */
   #loaded: LoadedConversation | undefined;
-  /** Whether `#loaded` has the announced posts that the person has read. */
-  #comparison: Comparison | undefined;
   /** The rows that the app has taken last. `send` and `markRead` assume that the person has seen these. */
   #shown: readonly Row[] = [];
   /** The writes of the running calls of `markRead`. */
@@ -68,7 +66,7 @@ export class View implements ConversationView {
     this.#written = written;
     this.#services = services;
     this.#loader = new ConversationLoader(services, address, endpoint.limits.rowsPerPage, EARLIER_POSTS_MAX);
-    this.#readCheck = new ReadCheck(address);
+    this.#recollection = new RecollectionStore(services, address);
     this.#roster = new Roster(services, written);
     this.#live = new LiveValue(endpoint, {
       initial: LOADING,
@@ -109,8 +107,8 @@ export class View implements ConversationView {
       roster: this.#roster,
       lastShown: this.#shown,
       earlier: this.#loaded?.earlier,
-      findContradicted: () => this.#findContradicted(),
-      onAnswered: (contradicted: ReadPosts) => this.#onAnswered(contradicted),
+      findDoubts: () => this.#findDoubts(),
+      onAdmitted: (doubts: Doubts) => this.#onAdmitted(doubts),
     };
     const post = await sendPost(sender, content, options);
     if (this.#loaded?.hasNewer) await this.#load("newest");
@@ -124,14 +122,16 @@ export class View implements ConversationView {
     // Only the complete source knows what is unread.
     if (this.#loaded.source !== (await this.#services.sources.complete())) await this.#live.load();
     const loaded = this.#loaded;
-    const comparison = this.#comparison;
     const { see, acknowledge } = marksFor(read, loaded);
     const { unread, endpoint } = this.#services;
-    const change = (stored: ReadPosts | undefined) =>
-      afterReading(stored, readPostsOf(loaded, read, endpoint.address), loaded, comparison);
-    const marking = Promise.all([unread.see(this.address, see, change), unread.acknowledge(this.address, acknowledge)]);
+    const { buried } = loaded;
+    // First, because the acknowledgment deletes the only other trace of that post.
+    if (buried !== undefined) await this.#recollection.save((current) => current.skip(buried));
+    const marking = Promise.all([unread.see(this.address, see), unread.acknowledge(this.address, acknowledge)]);
     // The rows of an earlier call look read before they are stored, so this one has left them out.
     await Promise.all(this.#markings.add(marking)).finally(() => this.#markings.delete(marking));
+    const announced = loaded.rows.filter(({ entry, mine }) => entry === undefined && !mine);
+    if (announced.some(isUncertifiedIn(endpoint.state, this.address))) await this.#recollection.save();
   }
 
   async loadOlder(): Promise<void> {
@@ -191,22 +191,17 @@ export class View implements ConversationView {
     await endpoint.block(agent);
   }
 
-  async #findContradicted(): Promise<ReadPosts | undefined> {
+  async #findDoubts(): Promise<Doubts | undefined> {
     // She can answer early rows, which are compared with nothing.
     if (this.#loaded && this.#loaded.source !== (await this.#services.sources.complete())) await this.#live.load();
-    return this.#comparison?.result === "contradicted" ? this.#comparison.read : undefined;
+    return this.#loaded && this.#recollection.current.doubtsAbout(this.#loaded);
   }
 
-  /** From now on, the present posts count as those that she has read. After a failure, the warning stays. */
-  async #onAnswered(contradicted: ReadPosts): Promise<void> {
-    const { unread, endpoint } = this.#services;
-    const next = this.#loaded && readPostsOf(this.#loaded, new Set(), endpoint.address);
-    const isAnswered = (stored: ReadPosts | undefined) =>
-      isSame(contradicted, stored) || isSame(unmatchable(contradicted), stored);
-    await unread
-      .changeReadPosts(this.address, (stored) => (isAnswered(stored) ? next : stored))
+  async #onAdmitted(doubts: Doubts): Promise<void> {
+    await this.#recollection
+      .save((current) => current.answer(doubts))
       .then(() => this.#live.load())
-      .catch(endpoint.log.onFailure("marking posts as read"));
+      .catch(this.#services.endpoint.log.onFailure("storing which posts were shown"));
   }
 
   /** The move that shows the row with this key. */
@@ -262,13 +257,12 @@ export class View implements ConversationView {
     this.#roster.refresh().catch(() => undefined);
     // Without a subscriber, the view follows no events.
     if (!this.isWatched) this.#loader.take("unknown");
-    const reading = source.readPostsIn(address);
-    // Expected: the error that this read throws below, once the loader has ended.
-    reading.catch(() => undefined);
+    // This fills a cache, so that the first rows do not wait for one read after the other.
+    // Expected: the error that `show` gets too.
+    source.notesOn(address).catch(() => undefined);
     const loaded = await this.#loader.read(source, move);
     checkMembership(this.#written, loaded.members, endpoint);
-    const read = await reading;
-    this.#comparison = read && (await this.#readCheck.compare(read, loaded));
+    await this.#recollection.show(loaded);
     if (!this.isWatched || source !== this.#loaded?.source) this.#grace.reset();
     this.#loaded = loaded;
     const { rows, hasOlder, hasNewer, unread, members, isEnded } = loaded;
@@ -276,17 +270,19 @@ export class View implements ConversationView {
     const awaited = wait ? shownAsAwaited(wait, members) : [];
     this.#refreshIn(isEnded ? Infinity : Math.min(changesInMs, this.#roster.nextLookupInMs(members, awaited)));
     const invitation = invitations.get(address);
+    const recollection = this.#recollection.current;
+    const belowGap = hasOlder && recollection.hasSkipped(loaded) ? rows[0] : undefined;
     return {
       isLoading: false,
       error: undefined,
-      rows,
+      rows: belowGap ? rows.with(0, { ...belowGap, followsGap: true }) : rows,
       hasOlder,
       hasNewer,
       unread,
       members: members.map((member) => ({ ...member, isAwaited: awaited.includes(member.agent) })),
       awaitedSince: awaited.length > 0 ? wait?.since : undefined,
       invitation: invitation && this.#shownInvitation(invitation, loaded),
-      isContradicted: this.#comparison?.result === "contradicted",
+      changedRows: recollection.changed,
       isFull: endpoint.state.quotas.some((event) => event.kind === "quota" && event.address === address),
       isBlocked: await people.isBlocked(address, blocked),
       isEnded,

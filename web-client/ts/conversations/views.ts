@@ -5,6 +5,7 @@
  */
 import type { EndpointEvent } from "../rules/events.js";
 import type { Address, AgentAddress } from "../rules/types.js";
+import { RECOLLECTION, recollectionKey } from "../rules/view_keys.js";
 import { type Affected, ALL, only } from "./changes.js";
 import { Lines } from "./lines.js";
 import { List } from "./list.js";
@@ -18,7 +19,7 @@ import { View } from "./view.js";
 const IDLE_VIEWS_MAX = 32;
 const LISTS_MAX = 8;
 
-/** The conversations whose state in `Endpoint.state` an event changes. */
+/** The conversations whose recollection, or whose state in `Endpoint.state`, an event changes. */
 function affectedBy(event: EndpointEvent): Affected | undefined {
   switch (event.kind) {
     case "post":
@@ -27,6 +28,8 @@ function affectedBy(event: EndpointEvent): Affected | undefined {
     case "recovery":
     case "stall":
       return only(event.address);
+    case "value":
+      return event.key.startsWith(RECOLLECTION) ? (address) => recollectionKey(address) === event.key : undefined;
     case "connection":
       return event.isRetired && ALL;
     case "missed":

@@ -1,16 +1,19 @@
 /**
- * The code that shows conversations in a page stores two entries for each in `Endpoint.values`. `Endpoint.forget` must delete them, and
+ * The code that shows conversations in a page stores three entries for each in `Endpoint.values`. `Endpoint.forget` must delete them, and
  * cannot import that code. So their keys are here.
  */
 import type { Address } from "./types.js";
 
-/** The posts that were read before they were certified: a `Seen`. */
-export const SEEN = "conversations/read/";
+/** The hashes of the posts that were read before they were certified. */
+export const SEEN = "conversations/seen/";
+/** The notes of a `Recollection`. */
+export const RECOLLECTION = "conversations/shown/";
 /** The conversation's position in the list: a `Latest`. */
 export const LATEST = "conversations/latest/";
 
-/** The address of a large group is longer than a key may be. Two groups that share a key share both values, which can misplace them in the list, or mark a post needlessly. */
+/** The address of a large group is longer than a key may be. Two groups that share a key share these values, which can misplace them in the list, or mark a post needlessly. */
 const shortened = (address: Address): string => address.slice(0, 1_000);
 
 export const seenKey = (address: Address): string => SEEN + shortened(address);
+export const recollectionKey = (address: Address): string => RECOLLECTION + shortened(address);
 export const latestKey = (address: Address): string => LATEST + shortened(address);

@@ -19,7 +19,7 @@ export const LOADING: ConversationSnapshot = {
   members: [],
   awaitedSince: undefined,
   invitation: undefined,
-  isContradicted: false,
+  changedRows: [],
   isFull: false,
   isBlocked: false,
   isEnded: false,

@@ -38,7 +38,7 @@ export interface RowFacts {
  * The hash is no key, because a dishonest author can announce one text and have another certified. The engine stores only one post under
  * each id of an author.
  */
-export const keyOf = ({ author, postId }: Post): string => `${author} ${postId}`;
+export const keyOf = ({ author, postId }: Pick<Post, "author" | "postId">): string => `${author} ${postId}`;
 
 /** Reads a row's key. */
 export function parseKey(key: string): { author: AgentAddress; postId: string } | undefined {
@@ -55,6 +55,13 @@ export function uncertifiedIn(
   const newest = previews.find((preview) => preview.address === address)?.posts ?? [];
   const read = new Set(newest.length > 0 ? pending.map(keyOf) : []);
   return { pending, preview: newest.filter((post) => !read.has(keyOf(post))) };
+}
+
+/** Returns a test for the posts of `uncertifiedIn`. */
+export function isUncertifiedIn(state: EndpointState, address: Address): (post: Pick<Post, "hash">) => boolean {
+  const { pending, preview } = uncertifiedIn(state, address);
+  const hashes = new Set([...pending, ...preview].map(({ hash }) => hash));
+  return ({ hash }) => hashes.has(hash);
 }
 
 /** Puts the uncertified posts behind the history. They were read before it, so some may be in it by now. */

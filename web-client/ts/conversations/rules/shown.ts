@@ -6,6 +6,7 @@ import type { PostContext } from "../../rules/content/read.js";
 import { announcedOf } from "../../rules/display/digest.js";
 import { readingOf } from "../../rules/display/display.js";
 import type { AgentAddress, HistoryEntry } from "../../rules/types.js";
+import type { Doubts } from "./recollection.js";
 import type { ShownPost } from "./rows.js";
 import type { Row } from "./types.js";
 
@@ -32,6 +33,18 @@ export function contextOfLater(
   const named = new Set(shown.map(({ hash }) => hash));
   const last = present.findLast(({ entry, author, hash }) => entry === undefined && author !== own && !named.has(hash));
   return last === undefined ? {} : { meanwhile: last.hash };
+}
+
+/** What a post must admit, if its author may remember other posts than its `shown` rows. */
+export function contextOfDoubts(
+  shown: readonly Row[],
+  { changed, absent, hasSkipped }: Doubts,
+): Pick<PostContext, "otherPosts" | "meanwhile"> | undefined {
+  // She may mean either version of a changed post. With the digest of one, its author could have that one certified.
+  if (changed.length > 0 || hasSkipped) return { otherPosts: true };
+  const named = new Set(shown.map(({ hash }) => hash));
+  const meanwhile = absent.findLast((hash) => !named.has(hash));
+  return meanwhile === undefined ? undefined : { meanwhile };
 }
 
 /**

@@ -52,7 +52,10 @@ export interface Row extends PostDisplay {
   /** Why the post has `failed`. */
   readonly error: string | undefined;
   readonly isUnread: boolean;
-  /** Posts above this row are hidden, or not read yet. Show the gap: a post that is written below it gets a mark. */
+  /**
+   * Posts above this row are hidden, still on their way, or in an older page that was never shown. Show the gap: a post that is written below
+   * it gets a mark.
+   */
   readonly followsGap: boolean;
   readonly hash: string;
   /** Pass it to `Endpoint.proof`. */
@@ -105,10 +108,10 @@ export interface ConversationSnapshot extends LoadState {
   readonly awaitedSince: number | undefined;
   readonly invitation: ConversationInvitation | undefined;
   /**
-   * Uncertified posts that were marked as read have changed since, perhaps during an earlier visit or above the loaded rows. Warn the
-   * person: her next post gets a mark. Sending it ends this state.
+   * The keys of up to 32 rows that stand where a view on this device has shown other, uncertified posts. That may have been during an
+   * earlier visit, and the rows may not be loaded. Unless it is empty, warn the person: her next post gets a mark. Sending that empties it.
    */
-  readonly isContradicted: boolean;
+  readonly changedRows: readonly string[];
   /** A member has used up its storage quota. The conversation is not read until {@link ConversationActions.accept}. */
   readonly isFull: boolean;
   /** The other member of two is blocked, so the list has it apart. {@link ConversationActions.accept} ends the block. */

@@ -52,6 +52,19 @@ interface Loaded<Delivery> {
   readonly deliveries: readonly Delivery[];
 }
 
+/** Returns the hash of the first unread post above the loaded `entries`. */
+export function buriedOf(
+  unread: ReadonlySet<string>,
+  { entries, hasNewer, deliveries }: Omit<Loaded<Arrival>, "rows"> & { readonly entries: readonly Arrival[] },
+): string | undefined {
+  const first = deliveries.find(({ hash }) => unread.has(hash))?.hash;
+  if (first === undefined || entries.findLast(({ hash }) => hash === first)) return undefined;
+  if (!hasNewer) return first;
+  // A delivery has no position, so only a later one among the entries shows that it is above them.
+  const loaded = new Set(entries.map(({ hash }) => hash));
+  return deliveries.some(({ hash }) => loaded.has(hash) && unread.has(hash)) ? first : undefined;
+}
+
 /** What to store when a person has read the rows with these hashes. The pages before the loaded rows count as read too. */
 export function marksFor<Delivery extends Arrival>(
   read: ReadonlySet<string>,

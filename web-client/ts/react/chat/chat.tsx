@@ -19,7 +19,6 @@ import { noticesOf, offersBlock, writingOf } from "./rules/notices.js";
 import { hasHistory } from "./rules/post.js";
 import { Alert, Button, useTask } from "./task.js";
 import { Timeline } from "./timeline.js";
-import { useShownRows } from "./use_draft.js";
 import { useReadProgress } from "./use_read_progress.js";
 
 /** The props of {@link Chat}. */
@@ -84,9 +83,8 @@ function Conversation(props: ConversationProps): ReactNode {
   const endpoint = useReadable();
   const connection = useConnection();
   const view = useConversation(address);
-  const progress = useReadProgress(view, useShownRows(view.members.length > 0 ? address : undefined));
-  const { isContradicted } = progress;
-  const facts = { view, connection, warnings: useWarnings(address), isEndedByApp: isEnded, isContradicted };
+  const progress = useReadProgress(view);
+  const facts = { view, connection, warnings: useWarnings(address), isEndedByApp: isEnded };
   const others = partiesOf(view.members.filter((one) => endpoint && !isOwn(one, endpoint)));
   const keepFocus = (): void => progress.scroller?.focus();
   const exporting = useExport(view, show);

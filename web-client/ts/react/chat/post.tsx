@@ -20,7 +20,7 @@ export interface Signer {
 
 interface PostProps {
   readonly row: Row;
-  readonly isReplaced: boolean;
+  readonly isChanged: boolean;
   /** Whether the post above has the same author. */
   readonly continues: boolean;
   /** Only the last post is a stop for the Tab key. The arrow keys reach the others. */
@@ -99,7 +99,7 @@ export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps)
       <Avatar name={show.name(row.from)} />
       <div className="conclave-author">{row.mine ? words.you : <Names parties={[row.from]} show={show} />}</div>
       <Display row={row} members={members} onGoTo={props.onGoTo} show={show} />
-      {props.isReplaced && <p className="conclave-alert">{words.replaced}</p>}
+      {props.isChanged && <p className="conclave-alert">{words.changed}</p>}
       <details onToggle={({ currentTarget }) => setIsOpen(currentTarget.open)}>
         <summary className="conclave-receipt" tabIndex={isLast ? 0 : -1}>
           <span>

@@ -38,7 +38,7 @@ export function Timeline({ own, view, progress, renderDetails, renderAfter, show
         {isFirstNew && <li className="conclave-first-new">{words.firstNew}</li>}
         <PostItem
           row={row}
-          isReplaced={progress.isReplaced(row)}
+          isChanged={view.changedRows.includes(row.key)}
           continues={rows[index - 1]?.author === row.author && !isFirstNew && !row.followsGap && !asides[index - 1]}
           isLast={index === rows.length - 1}
           members={members}

@@ -5,7 +5,6 @@ import type { ConversationActions } from "../../conversations/types.js";
 import { useEndpoint } from "../provider.js";
 import { useStableCallback } from "../use_stable_callback.js";
 import { hasBuriedPosts, ReadProgress } from "./rules/read_progress.js";
-import type { ShownRows } from "../../conversations/rules/shown_rows.js";
 import { Scroller } from "./scroller.js";
 
 /** Another member chooses how many unread posts there are. */
@@ -17,12 +16,9 @@ export interface ReadProgressState {
   readonly scroller: Scroller | undefined;
   /** The `shown` of a post that she begins now; `undefined` while the conversation or its unread pages load. */
   readonly getSeen: () => readonly Row[] | undefined;
-  /** Whether posts that she had read have changed since her last post. */
-  readonly isContradicted: boolean;
   /** How many posts of others lie below what the person has seen. */
   readonly unseen: number;
   readonly firstNew: string | undefined;
-  readonly isReplaced: (row: Row) => boolean;
   /** Call this when the person has sent a post. */
   readonly onAnswer: () => void;
 }
@@ -38,10 +34,7 @@ function useUnreadPages(view: ConversationSnapshot & ConversationActions): boole
   return isDue;
 }
 
-export function useReadProgress(
-  view: ConversationSnapshot & ConversationActions,
-  shownRows: ShownRows,
-): ReadProgressState {
+export function useReadProgress(view: ConversationSnapshot & ConversationActions): ReadProgressState {
   const { rows, unread, markRead } = view;
   const isLoadingUnread = useUnreadPages(view);
   const [element, ref] = useState<HTMLElement | null>(null);
@@ -79,20 +72,12 @@ export function useReadProgress(
   }, [isDue, isLoadingUnread, log, markRead, scroller, seen]);
 
   const isLoading = view.isLoading || isLoadingUnread;
-  const hasNewest = !isLoading && !view.hasNewer;
-  useLayoutEffect(() => {
-    if (hasNewest) shownRows.see(rows, seen);
-  }, [hasNewest, shownRows, rows, seen]);
-  const isContradicted = view.isContradicted || (hasNewest && shownRows.isContradictedBy(rows));
-
-  const getSeen = useStableCallback(() => (isLoading ? undefined : shownRows.forPost(rows, seen)));
+  const getSeen = useStableCallback(() => (isLoading ? undefined : seen));
   const onAnswer = useStableCallback(() => {
-    shownRows.answer(rows, seen);
     setProgress(progress.answer());
     scroller?.follow();
   });
   // At the end, only the page around the chat hides posts, and no button of ours would show them.
   const unseen = scroller?.isFollowing ? 0 : progress.unseenIn(rows);
-  const isReplaced = (row: Row): boolean => progress.isReplaced(row);
-  return { ref, scroller, getSeen, isContradicted, unseen, firstNew: progress.firstNew, isReplaced, onAnswer };
+  return { ref, scroller, getSeen, unseen, firstNew: progress.firstNew, onAnswer };
 }

@@ -93,8 +93,8 @@ export interface ChatWords {
   readonly replyNotShown: string;
   /** Says why a post could be misread. What its author had seen is only that author's word, so blame no other member. */
   readonly mark: (mark: PostMark, isOwn: boolean) => string;
-  /** Warns that a dishonest author has replaced a text that the person had seen, before it was certified. */
-  readonly replaced: string;
+  /** Warns that a dishonest author has put this post where the chat had shown another one. */
+  readonly changed: string;
   /** Warns of a post from a retired or suspended device. */
   readonly fromRetired: string;
 
@@ -188,7 +188,7 @@ export interface ChatWords {
   readonly newer: string;
   /** The button that returns to the newest posts. */
   readonly showNewest: string;
-  /** Uncertified posts that the person had read were replaced, reordered or dropped. It stays until her next post. */
+  /** Uncertified posts that the chat had shown were replaced or reordered. It stays until the person's next post. */
   readonly contradicted: string;
   /** Warns before she writes below a `gap`. */
   readonly belowGap: string;
@@ -270,7 +270,7 @@ export const CHAT_WORDS: ChatWords = {
     "The conversation begins here. The members sign and keep each post. Once it is certified, nobody can edit or delete it.",
   older: "Show older posts",
   firstNew: "New",
-  gap: "More posts may appear here",
+  gap: "Posts here are not shown yet",
   newPosts: (count) => (count === 1 ? "1 new post" : `${count} new posts`),
 
   sending: "Sending",
@@ -288,7 +288,7 @@ export const CHAT_WORDS: ChatWords = {
   shortened: "Shortened here. Read the whole post.",
   replyNotShown: "In reply to a post that is not shown",
   mark: markText,
-  replaced: "Its author has changed this post since you saw it. Read it again.",
+  changed: "Another post stood here before. Read this one again.",
   fromRetired: "This came from a device that is retired or suspended. Somebody else may have written it.",
 
   message: "Message",
@@ -342,6 +342,6 @@ export const CHAT_WORDS: ChatWords = {
   newer: "There are newer posts.",
   showNewest: "Show the newest",
   contradicted:
-    "Posts above have changed since you saw them. Read them again. Your next post will be marked, because it may answer the earlier ones.",
-  belowGap: "More posts may still appear above. If you write before they do, your post will be marked.",
+    "Posts above have changed since they were shown. Read them again. Your next post will be marked, because it may answer the earlier ones.",
+  belowGap: "Some posts above are not shown yet. If you write before they are, your post will be marked.",
 };

@@ -12,6 +12,7 @@ const checkNames = /* @__PURE__ */ optionCheck<PostContext>({
   after: true,
   announced: true,
   meanwhile: true,
+  otherPosts: true,
   replyTo: true,
 });
 
@@ -34,13 +35,14 @@ export function withContext(content: string | Content, context: PostContext): Co
   checkNames(context);
   const parts: Content = typeof content === "string" ? [{ type: "text", text: content }] : content;
   const earlier = readContext(parts);
-  const { at, after, announced, meanwhile, replyTo = earlier?.replyTo } = context;
+  const { at, after, announced, meanwhile, otherPosts, replyTo = earlier?.replyTo } = context;
   const value = {
     conclave: "context",
     at,
     after,
     ...(announced !== undefined && { announced: { ...announced } }),
     ...(meanwhile !== undefined && { meanwhile }),
+    ...(otherPosts !== undefined && { otherPosts }),
     ...(replyTo !== undefined && { replyTo }),
   };
   const part: ContentPart = { type: "data", value };

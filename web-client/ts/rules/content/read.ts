@@ -29,8 +29,10 @@ export interface PostContext {
   readonly after: string | null;
   /** Present if she was also shown uncertified posts. The `send` of a view writes it. */
   readonly announced?: AnnouncedPosts;
-  /** The `hash` of the last uncertified post of another member that came while she wrote. The `send` of a view writes it. */
+  /** The `hash` of an uncertified post of another member that came while she wrote, or whose row had gone. The `send` of a view writes it. */
   readonly meanwhile?: string;
+  /** She was shown other posts than the fields above stand for: some had changed, or were never shown. The `send` of a view writes it. */
+  readonly otherPosts?: true;
   /** The `hash` of the post that this one answers. */
   readonly replyTo?: string;
 }
@@ -92,6 +94,7 @@ const CONTEXT: Form = {
   after: (value) => value === null || isHash(value),
   announced: (value) => value === undefined || (isObject(value) && hasForm(value, ANNOUNCED)),
   meanwhile: (value) => value === undefined || isHash(value),
+  otherPosts: (value) => value === undefined || value === true,
   replyTo: (value) => value === undefined || isHash(value),
 };
 const FILE: Form = {

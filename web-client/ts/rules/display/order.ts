@@ -20,6 +20,7 @@ type Mismatch = "other-posts" | "missing" | "unchecked";
 /** Returns no mark if the others' posts above a post are exactly those that its author was shown. */
 export function orderMarks(transcript: Transcript, index: number, context: PostContext | undefined): PostMark[] {
   if (context === undefined) return marksWithoutContext(transcript, index);
+  if (context.otherPosts) return [{ kind: "other-posts" }];
   // What the gap lacks may still come.
   const failed = (kind: Mismatch): PostMark[] => [{ kind: transcript.isBelowGap(index) ? "unchecked" : kind }];
   const anchor = anchorOf(transcript, index, context);

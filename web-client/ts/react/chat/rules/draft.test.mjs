@@ -75,6 +75,7 @@ test("blanks are not sent, and the longest text that is offered fits into a post
     after: hash,
     announced,
     meanwhile: hash,
+    otherPosts: true,
     replyTo: hash,
   });
   assert.ok(encodeContent(post).length <= 32_768);

@@ -10,13 +10,12 @@ const ann = (fields) => ({ agent: "agent:u-ann", user: "user:ann", device: "ok",
 const AWAITED = { members: [ann({ isAwaited: true })] };
 const ELSEWHERE = { error: new ConclaveError("not-a-member", "elsewhere") };
 
-function factsOf({ status = "online", failure, warnings, isEndedByApp = false, isContradicted = false, ...view }) {
+function factsOf({ status = "online", failure, warnings, isEndedByApp = false, ...view }) {
   return {
     view: { ...LOADING, isLoading: false, members: [ann()], ...view },
     warnings: { changedKeys: [], fullMembers: [], isPaused: false, ...warnings },
     connection: { status, error: failure },
     isEndedByApp,
-    isContradicted,
   };
 }
 
@@ -61,8 +60,8 @@ test("a person who can write is warned of a gap, and of posts that have changed"
   const rows = [{ followsGap: true }, { followsGap: false }];
   assertStates([
     [{ rows }, "belowGap", "open"],
-    [{ ...AWAITED, isContradicted: true }, "contradicted awaited", "open"],
-    [{ rows, isContradicted: true, isBlocked: true }, "blocked", "closed"],
+    [{ ...AWAITED, changedRows: ["a key"] }, "contradicted awaited", "open"],
+    [{ rows, changedRows: ["a key"], isBlocked: true }, "blocked", "closed"],
   ]);
 });
 

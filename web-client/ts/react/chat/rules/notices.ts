@@ -40,8 +40,6 @@ export interface ChatFacts {
     readonly error: Error | undefined;
   };
   readonly isEndedByApp: boolean;
-  /** Whether posts that the person had read have changed since her last post. */
-  readonly isContradicted: boolean;
 }
 
 /** Each `kind` but `error` is also the key of the notice's words. */
@@ -107,7 +105,7 @@ function questions({ invitation, isBlocked, isFull }: ConversationSnapshot): Not
 /** Why her next post would get a mark. She must learn that before she writes. */
 function markWarnings(facts: ChatFacts): Notice[] {
   if (writingOf(facts) !== "open") return [];
-  if (facts.isContradicted) return [{ kind: "contradicted" }];
+  if (facts.view.changedRows.length > 0) return [{ kind: "contradicted" }];
   return facts.view.rows.some(({ followsGap }) => followsGap) ? [{ kind: "belowGap" }] : [];
 }
 

@@ -14,7 +14,7 @@ test("a row below the screen is not seen, and scrolling back forgets none", () =
   assert.equal(progress.see(ROWS, 1), progress);
 });
 
-test("a row whose author has replaced its text is unseen until it is on the screen again, and stays marked", () => {
+test("a row whose author has replaced its text is unseen until it is on the screen again", () => {
   const replaced = [...ROWS.with(2, row("c", { hash: "another" })), row("e")];
   const before = new ReadProgress().see(ROWS, 4);
   const progress = before.see(replaced, 5);
@@ -22,7 +22,6 @@ test("a row whose author has replaced its text is unseen until it is on the scre
     [before, progress].map((one) => keysOf(one.seenOf(replaced))),
     ["abd", "abcde"],
   );
-  assert.equal(keysOf(replaced.filter((one) => progress.isReplaced(one))), "c");
 });
 
 test("a signature needs no measuring, but a new row, a replaced text and a return to unread rows do", () => {

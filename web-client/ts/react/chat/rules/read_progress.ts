@@ -4,23 +4,17 @@
  */
 import type { ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
 
-/** The hashes that a row had when the person saw it first, and last. */
-interface SeenHashes {
-  readonly first: string;
-  readonly last: string;
-}
-
 /** How far a person has read one conversation. Each change returns a new value, and otherwise the same one. */
 export class ReadProgress {
-  /** By each row's key. */
-  readonly #seen: ReadonlyMap<string, SeenHashes>;
+  /** The hash that each row had when she saw it last, by its key. */
+  readonly #seen: ReadonlyMap<string, string>;
   /** `returning` lasts until the person sees her first unread row, or writes. */
   readonly #phase: "returning" | "reading";
   /** The key of the row below the line "New". */
   readonly firstNew: string | undefined;
 
   constructor(
-    seen: ReadonlyMap<string, SeenHashes> = new Map(),
+    seen: ReadonlyMap<string, string> = new Map(),
     phase: "returning" | "reading" = "returning",
     firstNew?: string,
   ) {
@@ -36,11 +30,6 @@ export class ReadProgress {
   /** Whether neither `show` nor `see` would change anything, so that the screen need not be measured. */
   isUpToDate(rows: readonly Row[]): boolean {
     return this.show(rows) === this && rows.every((row) => this.#isSeen(row));
-  }
-
-  /** A dishonest author can announce one text, and have another certified. */
-  isReplaced({ key, hash }: Row): boolean {
-    return (this.#seen.get(key)?.first ?? hash) !== hash;
   }
 
   /** How many posts of others the person has not reached. */
@@ -60,7 +49,7 @@ export class ReadProgress {
     if (reached.every((row) => this.#isSeen(row))) return this;
     const keys = new Set(rows.map(({ key }) => key));
     const seen = new Map([...this.#seen].filter(([key]) => keys.has(key)));
-    for (const { key, hash } of reached) seen.set(key, { first: seen.get(key)?.first ?? hash, last: hash });
+    for (const { key, hash } of reached) seen.set(key, hash);
     return new ReadProgress(seen, this.#phase, this.firstNew);
   }
 
@@ -75,7 +64,7 @@ export class ReadProgress {
   }
 
   #isSeen({ key, hash }: Row): boolean {
-    return this.#seen.get(key)?.last === hash;
+    return this.#seen.get(key) === hash;
   }
 }
 

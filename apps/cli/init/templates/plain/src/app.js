@@ -1,7 +1,7 @@
 // A chat between two agents. The address names them: /?name=alice&to=bob
 
 import { Endpoint, textBlocks } from "@conclave/client";
-import { conversation, ShownRows } from "@conclave/client/app";
+import { conversation } from "@conclave/client/app";
 import { postItem } from "./post.js";
 
 const { name, to } = Object.fromEntries(new URLSearchParams(location.search));
@@ -61,11 +61,9 @@ function chat(endpoint) {
 
   // The view has the stored posts and the new ones, in every tab.
   const talk = conversation(endpoint, `agent:${to}`);
-  const shownRows = new ShownRows(endpoint.address);
-  talk.subscribe(({ rows, hasOlder, isContradicted, error }) => {
+  talk.subscribe(({ rows, hasOlder, changedRows, error }) => {
     show(rows);
-    shownRows.see(rows);
-    element("changed").hidden = !isContradicted && !shownRows.isContradictedBy(rows);
+    element("changed").hidden = changedRows.length === 0;
     element("older").hidden = !hasOlder;
     showPassing(error);
     talk.markRead().catch(showPassing);
@@ -74,7 +72,7 @@ function chat(endpoint) {
   // A post says which rows its author had read when she began to type, so nobody can slip another in before a "yes".
   let shown = [];
   element("send").onbeforeinput = ({ target }) => {
-    if (target.value === "") shown = shownRows.forPost(talk.get().rows);
+    if (target.value === "") shown = talk.get().rows;
   };
   element("send").onsubmit = (event) => {
     event.preventDefault();
@@ -82,7 +80,6 @@ function chat(endpoint) {
     const field = event.target.elements.text;
     const text = field.value;
     field.value = "";
-    shownRows.answer(talk.get().rows);
     talk.send(text, { shown }).catch((error) => {
       // Nothing was stored, so the text goes back.
       field.value ||= text;

@@ -49,7 +49,7 @@ export function postItem(row) {
     "li",
     `${mine ? "mine" : "theirs"} ${status}`,
     row.followsGap &&
-      make("mark", "", "More posts may still appear above. If you write before they do, your post will be marked."),
+      make("mark", "", "Some posts above are not shown yet. If you write before they are, your post will be marked."),
     row.quotation && quote(row.quotation),
     ...row.parts.map(part),
     ...row.marks.map(({ kind }) => make("mark", kind, MARKS[kind])),

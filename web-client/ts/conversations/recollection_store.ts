@@ -1,0 +1,129 @@
+/**
+ * What a person was shown must outlast a reload, and count in all her tabs. This is a write-behind cache of one conversation's
+ * `Recollection`. Most posts are certified before the write is due, and so cost none. Start at `show`.
+ */
+import type { Address, AgentAddress, HistoryEntry } from "../rules/types.js";
+import { CoalescingTask } from "../rules/util/coalescing_task.js";
+import { recollectionKey } from "../rules/view_keys.js";
+import { only } from "./changes.js";
+import type { LoadedConversation } from "./loader.js";
+import { type Note, Recollection, type Tail } from "./rules/recollection.js";
+import type { Services } from "./services.js";
+
+const WRITE_DELAY_MS = 1_000;
+
+/** How many posts outside the view's window one call reads. */
+const POSTS_PER_READ = 32;
+
+function tailOf({ rows, entries, total, preview, hasNewer }: LoadedConversation, own: AgentAddress): Tail {
+  const previewed = new Set(preview.map(({ hash }) => hash));
+  const theirs = rows.filter(({ entry, author }) => entry === undefined && author !== own);
+  return {
+    total,
+    pending: theirs.filter(({ hash }) => !previewed.has(hash)),
+    preview: theirs.filter(({ hash }) => previewed.has(hash)),
+    reaches: (hash) => !hasNewer && entries.some((entry) => entry.hash === hash),
+  };
+}
+
+export class RecollectionStore {
+  readonly #services: Services;
+  readonly #address: Address;
+  readonly #writes = new CoalescingTask(() => this.#write());
+  #current = new Recollection();
+  /** What this tab has last read or written. */
+  #stored = this.#current;
+  /** A read beside a write is ignored, because nobody knows which came first. Another read follows. */
+  #isWriting = false;
+  #cancelTimer: (() => void) | undefined;
+
+  constructor(services: Services, address: Address) {
+    this.#services = services;
+    this.#address = address;
+  }
+
+  get current(): Recollection {
+    return this.#current;
+  }
+
+  /** Call this with everything that the view is about to show, one call at a time. */
+  async show(loaded: LoadedConversation): Promise<void> {
+    const before = this.#stored;
+    const notes = await loaded.source.notesOn(this.#address);
+    if (notes === undefined) return;
+    if (!this.#isWriting && this.#stored === before) this.#takeStored(notes, before);
+    // Each post is passed once, so this costs less than the engine has spent on it.
+    for (let { start } = this.#current; start < loaded.total; { start } = this.#current) {
+      const certified = await this.#postsFrom(start, loaded);
+      if (certified.length === 0) break;
+      if (start === this.#current.start) this.#current = this.#current.pass(certified);
+    }
+    this.#current = this.#current.show(tailOf(loaded, this.#services.endpoint.address));
+    this.#schedule();
+  }
+
+  /** Stores the recollection now, after an optional change. */
+  async save(change = (current: Recollection) => current): Promise<void> {
+    this.#current = change(this.#current);
+    await this.#writes.run();
+  }
+
+  /** Where the store differs from what this tab `expected`, another tab or an earlier visit has written it. */
+  #takeStored(notes: readonly Note[] | undefined, expected: Recollection): void {
+    this.#stored = new Recollection(notes);
+    this.#current = this.#current.merge(expected, this.#stored);
+  }
+
+  async #postsFrom(start: number, { entries, total, source }: LoadedConversation): Promise<readonly HistoryEntry[]> {
+    const index = start - (entries[0]?.position ?? total);
+    if (index >= 0 && index < entries.length) return entries.slice(index);
+    return (await source.history(this.#address, start, Math.min(total - start, POSTS_PER_READ))).entries;
+  }
+
+  get #isDirty(): boolean {
+    return this.#current.differsFrom(this.#stored) && !this.#services.endpoint.state.connection.isReadOnly;
+  }
+
+  #schedule(): void {
+    const { endpoint, closed } = this.#services;
+    if (!this.#isDirty || closed.aborted) return this.#stopTimer();
+    // After a failure, the view's next read tries again.
+    const save = (): void => void this.save().catch(endpoint.log.onFailure("storing which posts were shown"));
+    this.#cancelTimer ??= endpoint.clock.startTimer(save, WRITE_DELAY_MS);
+    closed.addEventListener("abort", this.#stopTimer);
+  }
+
+  readonly #stopTimer = (): void => {
+    this.#services.closed.removeEventListener("abort", this.#stopTimer);
+    this.#cancelTimer?.();
+    this.#cancelTimer = undefined;
+  };
+
+  async #isForgotten(): Promise<boolean> {
+    const { endpoint, catalog } = this.#services;
+    const isListed = (await catalog.get()).posts.has(this.#address);
+    return !isListed && !endpoint.state.posts.some(({ address }) => address === this.#address);
+  }
+
+  async #write(): Promise<void> {
+    const { endpoint, changes } = this.#services;
+    this.#stopTimer();
+    if (!this.#isDirty) return;
+    // `Endpoint.forget` must leave nothing behind.
+    if (await this.#isForgotten()) this.#current = new Recollection();
+    const before = this.#stored;
+    const wanted = this.#current;
+    this.#isWriting = true;
+    try {
+      const written = await endpoint.values.update<Note[]>(recollectionKey(this.#address), (stored) => {
+        const { notes } = new Recollection(stored).merge(before, wanted);
+        return notes.length > 0 ? notes : undefined;
+      });
+      this.#takeStored(written, wanted);
+    } finally {
+      this.#isWriting = false;
+    }
+    // The view may have to show another tab's notes.
+    changes.report(only(this.#address));
+  }
+}

@@ -1,0 +1,116 @@
+// A view notices whatever a liar changes among the posts that it has shown, and nothing that an honest member does.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import * as fc from "fast-check";
+import { Recollection } from "./recollection.ts";
+import { contextOfDoubts } from "./shown.ts";
+import { scaled } from "../../../../tests/support/scale.mjs";
+
+/** In "b1'", the letter is the author, and the prime is another text under the id "b1". */
+const postOf = (hash) => ({ author: hash[0], postId: hash.replaceAll("'", ""), hash });
+const postsOf = (text = "") => text.split(" ").filter(Boolean).map(postOf);
+const reloaded = ({ notes }) => new Recollection(JSON.parse(JSON.stringify(notes)));
+const many = (author, length) => Array.from({ length }, (_, at) => author + at).join(" ");
+
+/** A screen is "certified | pending | preview". */
+function show(before, screen) {
+  const [certified, pending = [], preview = []] = screen.split("|").map(postsOf);
+  let after = before;
+  while (after.start < certified.length) after = after.pass(certified.slice(after.start, after.start + 3));
+  const reaches = (wanted) => certified.some(({ hash }) => hash === wanted);
+  return after.show({ total: certified.length, pending, preview, reaches });
+}
+
+/** Each screen is another visit. */
+const visit = (...screens) => screens.reduce((before, screen) => reloaded(show(before, screen)), new Recollection());
+const doubtsOn = (screen, recollection) => recollection.doubtsAbout({ rows: postsOf(screen.replaceAll("|", " ")) });
+const admissionAfter = (...screens) => contextOfDoubts([], doubtsOn(screens.at(-1), visit(...screens)));
+
+const SHOWN = "b0 | b1 b2";
+
+for (const [trick, [changed, ...screens]] of Object.entries({
+  "replaces his posts": ["b b1,b b2", SHOWN, "b0 b1' b2'"],
+  "proposes another text": ["b b1", SHOWN, "b0 | b1' b2"],
+  "reorders his posts": ["b b2", SHOWN, "b0 b2 | b1"],
+  "puts a post above them": ["b b9", SHOWN, "b0 b9 | b1 b2"],
+  "puts a post between them": ["b b9", SHOWN, "b0 b1 b9 b2"],
+  "shows a second offer, and returns to his first": ["b b1", "| b1", "| b1'", "b1"],
+  "replaces a post of a preview": ["b b8", "| | b8 b9", "b1 | b8' b9"],
+  "reorders the posts of a preview": ["b b9", "| | b8 b9", "b1 b9 b8"],
+  "puts a post above those of a preview, once the gap has closed": ["b b7", "| | b8", "b1 | b8", "b1 b7 b8"],
+  "lets 600 posts overtake his, and then replaces it": ["b b1", "| b1", `${many("c", 600)} b1'`],
+}))
+  test(`she is warned if an author ${trick}`, () => {
+    assert.equal(visit(...screens).changed.join(), changed);
+    assert.deepEqual(admissionAfter(...screens), { otherPosts: true });
+  });
+
+for (const [change, screens] of Object.entries({
+  "another order among authors": ["| b1 b2 c1", "c1 d1 b1 | b2", "c1 d1 b1 b2"],
+  "a gap that fills, also within the preview": ["| | b3 c8 b9", "b1 | b3 | c8 b9", "b1 b3 b4 c8 b9"],
+  "rows that go while another tab takes over": [SHOWN, "b0", "b0 | b1", "b0 b1 b2"],
+  "a tab that is behind": ["b0 b1 | b2", "b0 | b1", "b0 b1 b2"],
+}))
+  test(`an honest change leaves no note: ${change}`, () => assert.deepEqual(visit(...screens).notes, []));
+
+test("her post names a post whose row has gone, unless its digest has that one", () => {
+  assert.deepEqual(admissionAfter("b0 | | b8", "b0"), { meanwhile: "b8" });
+  assert.deepEqual(admissionAfter(SHOWN, "b0 b1"), { meanwhile: "b2" });
+  assert.equal(contextOfDoubts(postsOf("b2"), doubtsOn("b0 b1", visit(SHOWN))), undefined);
+});
+
+test("an answer forgets only what it has admitted", () => {
+  const before = visit("| b1 c1 | d1", "b1' | c1").skip("a0");
+  const doubts = doubtsOn("b1' | c1", before);
+  assert.deepEqual(before.answer(doubts).notes, visit("b1' | c1").notes);
+  assert.deepEqual(show(before, "b1' c1'").answer(doubts).changed, ["c c1"]);
+});
+
+test("a buried post is a gap until it is loaded, also once it is marked as read", () => {
+  const empty = new Recollection();
+  assert.equal(empty.hasSkipped({ rows: [{ mine: false }], buried: "b1" }), true);
+  assert.equal(empty.hasSkipped({ rows: [{ mine: true }], buried: "b1" }), false);
+  const hasGap = (screen) => show(empty.skip("b1").skip("b2"), screen).hasSkipped({ rows: [{ mine: true }] });
+  assert.deepEqual(["b2 b3", "b1 b2 b3"].map(hasGap), [true, false]);
+});
+
+test("a flood fits one stored value, and is not forgotten in silence", () => {
+  const flooded = visit(`| ${many("b", 5_000)}`);
+  assert.deepEqual([flooded.notes.length, flooded.changed], [1, ["b b0"]]);
+  assert.equal(visit(`| ${many("b", 99)}`, `| ${many("b", 99).replaceAll(" ", "' ")}`).changed.length, 32);
+});
+
+test("a merge keeps what either tab has added, and drops what either has removed", () => {
+  const base = visit("| b1", "b1'");
+  const answered = base.answer(doubtsOn("b1'", base));
+  const grown = show(base, "b1' | c1");
+  for (const merged of [answered.merge(base, grown), grown.merge(base, answered)])
+    assert.deepEqual(merged.notes, visit("b1' | c1").notes);
+});
+
+test("posts that pass an absent author's seldom cost a write", () => {
+  const isDue = (passed) => visit("| b1", `${many("c", passed)} | b1`).differsFrom(visit("| b1"));
+  assert.deepEqual([63, 64].map(isDue), [false, true]);
+});
+
+test("whatever liars do between visits, her post admits nothing only if each author's posts go on as they were shown", () => {
+  const name = fc.tuple(fc.constantFrom("b", "c"), fc.nat(2), fc.constantFrom("", "", "", "'"));
+  const step = fc.record({ keeps: fc.nat(9), added: fc.array(name, { maxLength: 2 }), certifies: fc.nat(2) });
+  const property = (steps) => {
+    const certified = [];
+    let pending = [];
+    const screens = steps.map(({ keeps, added, certifies }) => {
+      pending = pending.slice(0, keeps);
+      for (const [author, id, prime] of added)
+        if (![...certified, ...pending].some((hash) => hash.startsWith(author + id))) pending.push(author + id + prime);
+      certified.push(...pending.splice(0, certifies));
+      return `${certified.join(" ")} | ${pending.join(" ")}`;
+    });
+    const by = (author, screen) => screen.split(" ").filter((hash) => hash[0] === author);
+    const goesOn = (screen) =>
+      ["b", "c"].every((author) => by(author, screen).every((hash, at) => by(author, screens.at(-1))[at] === hash));
+    assert.equal(admissionAfter(...screens) === undefined, screens.every(goesOn));
+  };
+  return fc.assert(fc.property(fc.array(step, { minLength: 1, maxLength: 6 }), property), { numRuns: scaled(2_000) });
+});

@@ -1,0 +1,210 @@
+/**
+ * A person may answer tomorrow what she was shown today. Until his posts are certified, a dishonest author can replace or reorder them, or
+ * put another above them, and she may not notice. He can also bury a correction under more posts than her page loads. Her "yes" would then
+ * be signed as an answer to posts that she never read.
+ *
+ * So a view keeps a *recollection*: notes on where her memory may differ from its rows (decision 0090). An honest author causes no warning,
+ * so every row counts, whether she has read it or not. Does no I/O. Start at `Recollection.show`.
+ */
+import type { AgentAddress, Post } from "../../rules/types.js";
+import { keyOf } from "./rows.js";
+import type { Row } from "./types.js";
+
+/** The notes are one stored value. This is room for about 1,000 uncertified posts. */
+const JSON_LENGTH_MAX = 120_000;
+
+/** One changed row is enough for the warning and the mark. */
+const CHANGED_MAX = 32;
+
+/** Among four or more, posts go on past an absent author's. That his note has passed them is worth a write once in so many. */
+const POSITIONS_PER_WRITE = 64;
+
+type PostIdentity = Pick<Post, "author" | "postId" | "hash">;
+
+/** Uncertified posts of one author, in the order of their rows. */
+interface Sequence {
+  /** `pending` posts must be his very next ones. A `preview` can leave out posts, so others may come before and between them. */
+  readonly kind: "pending" | "preview";
+  readonly author: AgentAddress;
+  /** The history is compared up to this position. */
+  readonly start: number;
+  readonly posts: readonly Omit<PostIdentity, "author">[];
+}
+
+/** Each note is true by itself, so the notes of several tabs can be merged. */
+export type Note =
+  | Sequence
+  /** The row with this key stands where another post was shown. */
+  | { readonly kind: "changed"; readonly key: string }
+  /** This post was marked as read without having had a row. */
+  | { readonly kind: "skipped"; readonly hash: string };
+
+/** The end of a conversation, as a view is about to show it. */
+export interface Tail {
+  /** How many posts are certified. */
+  readonly total: number;
+  /** The others' uncertified posts that have a row. */
+  readonly pending: readonly PostIdentity[];
+  readonly preview: readonly PostIdentity[];
+  /** Whether the certified posts are loaded from this one to the last. */
+  readonly reaches: (hash: string) => boolean;
+}
+
+interface Loaded {
+  readonly rows: readonly Pick<Row, "hash" | "mine">[];
+  /** The hash of the first unread post above the rows. */
+  readonly buried: string | undefined;
+}
+
+/** Why a new post may answer something else than the rows that it names. */
+export interface Doubts {
+  /** See `Recollection.changed`. */
+  readonly changed: readonly string[];
+  /** The hashes of the uncertified posts that had a row, and have none now. They may still come. */
+  readonly absent: readonly string[];
+  /** Whether posts above the rows were never shown. */
+  readonly hasSkipped: boolean;
+}
+
+const isSequence = (note: Note): note is Sequence => "posts" in note;
+const changed = (post: PostIdentity): Note => ({ kind: "changed", key: keyOf(post) });
+const idOf = (note: Note): string => JSON.stringify(note);
+const hashesOf = ({ posts }: Sequence): string[] => posts.map(({ hash }) => hash);
+
+/** Returns what remains of a sequence after these posts, or notes on those that contradict it. */
+function compare(sequence: Sequence, posts: readonly PostIdentity[]): Note[] {
+  const shown = new Map(sequence.posts.map(({ postId, hash }) => [postId, hash]));
+  const his = posts.filter(
+    ({ author, postId }) => author === sequence.author && (sequence.kind === "pending" || shown.has(postId)),
+  );
+  const misplaced = his.slice(0, shown.size).find(({ hash }, index) => hash !== sequence.posts[index]?.hash);
+  if (misplaced === undefined)
+    return his.length < shown.size ? [{ ...sequence, posts: sequence.posts.slice(his.length) }] : [];
+  const replaced = his.filter(({ postId, hash }) => (shown.get(postId) ?? hash) !== hash);
+  return [misplaced, ...replaced].map(changed);
+}
+
+/** Returns what stays of a note once the pending rows have notes of their own. */
+function afterShowing(note: Note, { total, pending, reaches }: Tail): Note[] {
+  if (note.kind === "skipped") return reaches(note.hash) ? [] : [note];
+  // Another tab may be ahead of this one.
+  if (!isSequence(note) || note.start !== total) return [note];
+  // A rest of pending posts would claim to be their author's very next ones.
+  return compare(note, pending).map((rest) => (rest.kind === "pending" ? note : rest));
+}
+
+function sequencesOf(kind: Sequence["kind"], start: number, posts: readonly PostIdentity[]): Sequence[] {
+  return [...new Set(posts.map(({ author }) => author))].map((author) => ({
+    kind,
+    author,
+    start,
+    posts: posts.filter((post) => post.author === author).map(({ postId, hash }) => ({ postId, hash })),
+  }));
+}
+
+const byId = (notes: readonly Note[]): Map<string, Note> => new Map(notes.map((note) => [idOf(note), note]));
+
+/** A flood must not make her page forget in silence. So sequences that find no room count as changed. */
+function bounded(notes: readonly Note[]): Map<string, Note> {
+  const all = [...byId(notes)];
+  const changes = all.filter(([, { kind }]) => kind === "changed").slice(0, CHANGED_MAX);
+  const kept = new Map([...changes, ...all.filter(([, { kind }]) => kind !== "changed")]);
+  if ([...kept.keys()].join().length <= JSON_LENGTH_MAX) return kept;
+  const givenUp = ({ author, posts }: Sequence) => posts.slice(0, 1).map((post) => changed({ ...post, author }));
+  return bounded(notes.flatMap((note) => (isSequence(note) ? givenUp(note) : note)));
+}
+
+/** Each change returns a new value. */
+export class Recollection {
+  readonly #notes: ReadonlyMap<string, Note>;
+
+  constructor(notes: readonly Note[] = []) {
+    this.#notes = bounded(notes);
+  }
+
+  /** The form in which it is stored. */
+  get notes(): Note[] {
+    return [...this.#notes.values()];
+  }
+
+  /** The first position that `pass` still needs; `Infinity` if it needs none. */
+  get start(): number {
+    return Math.min(...this.notes.filter(isSequence).map(({ start }) => start));
+  }
+
+  /** The keys of the rows that stand where other posts were shown. */
+  get changed(): string[] {
+    return this.notes.flatMap((note) => (note.kind === "changed" ? note.key : []));
+  }
+
+  /** Whether posts above the rows were never shown. */
+  hasSkipped({ rows, buried }: Loaded): boolean {
+    // In an app that marks nothing as read, every old post is unread. Her own post shows that she has been there since.
+    return this.#hasSkipNote || (buried !== undefined && !rows.some(({ mine }) => mine));
+  }
+
+  doubtsAbout(loaded: Loaded): Doubts {
+    const present = new Set(loaded.rows.map(({ hash }) => hash));
+    const shown = this.notes.filter(isSequence).flatMap(hashesOf);
+    const absent = shown.filter((hash) => !present.has(hash));
+    return { changed: this.changed, absent, hasSkipped: this.hasSkipped(loaded) };
+  }
+
+  /** Compares the next certified posts, which begin at `start`. */
+  pass(certified: readonly PostIdentity[]): Recollection {
+    const { start } = this;
+    const end = start + certified.length;
+    const passed = this.notes.flatMap((note) =>
+      isSequence(note) && note.start < end
+        ? compare({ ...note, start: end }, certified.slice(note.start - start))
+        : note,
+    );
+    return new Recollection(passed);
+  }
+
+  /** Compares the uncertified rows, and notes them. `pass` must have had all certified posts. */
+  show(tail: Tail): Recollection {
+    return new Recollection([
+      ...this.notes.flatMap((note) => afterShowing(note, tail)),
+      ...sequencesOf("pending", tail.total, tail.pending),
+      ...sequencesOf("preview", tail.total, tail.preview),
+    ]);
+  }
+
+  /** Notes the oldest post that is marked as read without a row. Whoever loads an earlier such post also loads this one. */
+  skip(hash: string): Recollection {
+    return this.#hasSkipNote ? this : new Recollection([...this.notes, { kind: "skipped", hash }]);
+  }
+
+  /** Forgets what a post of hers has admitted, so that only that one is marked. */
+  answer(admitted: Doubts): Recollection {
+    const absent = new Set(admitted.absent);
+    const isAdmitted = (note: Note): boolean => {
+      if (isSequence(note)) return hashesOf(note).some((hash) => absent.has(hash));
+      return note.kind === "changed" ? admitted.changed.includes(note.key) : admitted.hasSkipped;
+    };
+    return new Recollection(this.notes.filter((note) => !isAdmitted(note)));
+  }
+
+  /** A three-way merge: applies to this value what has changed between two others. */
+  merge(before: Recollection, after: Recollection): Recollection {
+    const kept = [...this.#notes].filter(([id]) => after.#notes.has(id) || !before.#notes.has(id));
+    const added = [...after.#notes].filter(([id]) => !before.#notes.has(id));
+    return new Recollection([...kept, ...added].map(([, note]) => note));
+  }
+
+  /** Whether this value is worth a write in place of the stored one. */
+  differsFrom(stored: Recollection): boolean {
+    return this.#outline() !== stored.#outline();
+  }
+
+  get #hasSkipNote(): boolean {
+    return this.notes.some(({ kind }) => kind === "skipped");
+  }
+
+  #outline(): string {
+    const rounded = (note: Note): Note =>
+      isSequence(note) ? { ...note, start: Math.floor(note.start / POSITIONS_PER_WRITE) } : note;
+    return this.notes.map(rounded).map(idOf).sort().join();
+  }
+}
