@@ -293,6 +293,13 @@ export const MISTAKES = {
     foundBy: "a reply's marks say whether it stands below what its author was shown",
     seed: 2,
   },
+  "a-scan-leaves-a-first-row-unchecked": {
+    file: "web-client/ts/conversations/view.ts",
+    right: "loader.readJoinable(",
+    wrong: "loader.read(",
+    foundBy: "a reply's marks say whether it stands below what its author was shown",
+    seed: 20,
+  },
 };
 
 /** The source of the mistake's file, with the mistake in it. Throws if the right text is not there exactly once. */

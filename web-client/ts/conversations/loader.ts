@@ -90,6 +90,15 @@ export class ConversationLoader {
     return this.#read(source, move, (posts, facts) => this.#rowsOf(source, posts, facts));
   }
 
+  /** Like `read`, for a caller that joins the pages. The first rows then stand below other posts, and must be compared with those. */
+  readJoinable(source: Source, move: Move): Promise<LoadedConversation> {
+    return this.#read(source, move, async (posts, facts) => {
+      while (this.#pages.canReadEarlier && this.#pages.earlier.every(({ author }) => author === posts[0]?.author))
+        await this.#pages.readEarlier(source);
+      return this.#rowsOf(source, posts, facts);
+    });
+  }
+
   /** Like `read` for the newest posts, but looks at none of their texts. */
   readHeaders(source: Source): Promise<LoadedConversation<RowHeader>> {
     return this.#read(source, "newest", async (posts, facts) => posts.flatMap((post) => headerOf(post, facts) ?? []));

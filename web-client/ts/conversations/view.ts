@@ -157,7 +157,7 @@ export class View implements ConversationView {
     );
     const source = await this.#services.sources.complete();
     for (let move: Move = "newest"; ; move = "previous") {
-      const { rows, hasOlder } = await loader.read(source, move);
+      const { rows, hasOlder } = await loader.readJoinable(source, move);
       yield* rows.toReversed();
       if (!hasOlder) return;
     }
