@@ -80,6 +80,8 @@ describe("the backend's times", { concurrency: true, timeout: 10 * SOON_MS }, ()
     view.subscribe(() => undefined);
     const postdated = withContext("quiet offer", { at: Date.now() + 3_600_000, after: null });
     const { hash } = await ben.proposeUnsigned(address, postdated);
+    // Otherwise her view could first wait for the signatures of her own post.
+    await eventually("his proposal", () => ann.state.posts.some(({ stage }) => stage === "proposed"));
     await view.send("quiet I cancel");
     await eventually("the view's wait", () => awaitedIn(view.get()).length > 0);
     const members = ["agent:ben-stall"];
@@ -91,7 +93,10 @@ describe("the backend's times", { concurrency: true, timeout: 10 * SOON_MS }, ()
     const reloaded = await conversation(await open(t, ann.name), address).load();
     assert.deepEqual([awaitedIn(reloaded), reloaded.awaitedSince], [members, since]);
 
-    await eventually("the witness", async () => (await objects.call(witness, "receivedAt", address, [hash]))[0]);
+    await eventually(
+      "the witness",
+      async () => (await objects.call(witness, "awaited", address))?.for === "signatures",
+    );
     await objects.call(witness, "rest");
     assert.deepEqual(await objects.call(witness, "awaited", address), { members, for: "signatures", since });
   });

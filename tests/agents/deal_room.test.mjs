@@ -29,42 +29,18 @@ after(() => objects.stop().finally(() => folder.remove()));
 const eventually = (what, probe) => until(what, probe, 2 * SOON_MS, 250);
 const loginOf = (user) => ({ cookie: `user=${user}@example.org` });
 const call = (user, target, init) => fetch(`${objects.url}/api/deals${target}`, { headers: loginOf(user), ...init });
+const callWitnesses = async (id, method) => assert.ok((await fetch(`${objects.url}/witnesses/${id}/${method}`)).ok);
 const deviceOf = (user) => ({
   url: `${objects.url}/conclave`,
   headers: loginOf(user),
   store: path.join(folder.path, crypto.randomUUID()),
 });
 
-/** The deployment refuses the calls of a retired device. So a thief publishes with the login and the proof of his own. */
-async function openThief() {
-  let headers, theft;
-  const noting = (url, init) => {
-    if (new Headers(init.headers).has("conclave-agent")) headers = init.headers;
-    return fetch(url, init);
-  };
-  const own = await Endpoint.open({ ...deviceOf("eve"), fetch: noting });
-  await until("his proof", () => headers).finally(own.close);
-  return {
-    /** For the device that he will steal. */
-    async fetch(url, init) {
-      if (theft === undefined || !url.endsWith("/Publish")) return fetch(url, init);
-      await (theft.retirement ??= theft.retire());
-      return fetch(url, { ...init, headers, signal: undefined });
-    },
-    /** An honest client stops when it is retired. So the post is signed before `owner` retires the device, and published after that. */
-    async post(device, address, owner) {
-      await device.settled({ quietMs: 0 });
-      theft = { retire: () => retireDevice(owner, device.address) };
-      await device.send(address, "I accept", { until: "stored" });
-    },
-  };
-}
-
 /** Opens a deal of Ann and Ben, in which his first offer is certified. */
-async function begin(t, annsOptions) {
+async function begin(t) {
   const body = JSON.stringify({ title: "A house", partner: "ben@example.org" });
   const { id } = await (await call("ann", "", { method: "POST", body })).json();
-  const ann = await Endpoint.open({ ...deviceOf("ann"), ...annsOptions });
+  const ann = await Endpoint.open(deviceOf("ann"));
   t.after(() => ann.close());
   const ben = await Liar.open(t, deviceOf("ben"));
   const groupOf = ({ name }) => `group:deal-${id}-a,deal-${id}-b,${[name, ben.endpoint.name].map(String).sort()}`;
@@ -108,6 +84,7 @@ test("a replaced offer stays on the page, and the yes to it is marked", async (t
 
 test("a witness that reads an offer and its replacement at once keeps both, with the backend's times", async (t) => {
   const { id, ann, ben, address, read, pageWith } = await begin(t);
+  await pageWith(/5 million.*<\/ol>/);
   // The witnesses now rest until support asks.
   await call("support", `/${id}/close`, { method: "POST" });
   const [offer] = await ben.announce(address, ["Make it 6 million"]);
@@ -128,18 +105,28 @@ test("the page names an author who never signs his post, and an uncertified yes 
   const { ann, ben, offer, address, pageWith } = await begin(t);
   await ben.proposeUnsigned(address, "Correction: 3 million");
   await ann.send(address, withContext("Yes", { at: Date.now(), after: offer.hash }), { until: "stored" });
-  const html = await pageWith(/>Yes</);
-  assert.match(html, /waits for ben@example.org to sign a post, since \d/);
+  const html = await pageWith(/waits for ben@example.org to sign a post, since \d.*>Yes</);
   assert.match(html, /3 million.*Only announced by ann@example.org.*>Yes<.*do not read it as an answer/);
 });
 
 test("a retired device begins no conversation, and its post in an old one is marked and ends nothing", async (t) => {
-  const thieves = await Promise.all([openThief(), openThief()]);
-  const { ann: laptop, ben, address, groupOf, read, pageWith } = await begin(t, { fetch: thieves[0].fetch });
+  const { id, ann: laptop, ben, address, groupOf, read, pageWith } = await begin(t);
+  await pageWith(/5 million.*<\/ol>/);
   await using phone = await Endpoint.open(deviceOf("ann"));
-  await using tablet = await Endpoint.open({ ...deviceOf("ann"), fetch: thieves[1].fetch });
-  await thieves[1].post(tablet, groupOf(tablet), phone);
-  await eventually("the thief's post", () => ben.endpoint.state.posts.some(({ author }) => author === tablet.address));
+  let hasInvited = false;
+  const noting = (url, init) => fetch(url, init).finally(() => (hasInvited ||= url.endsWith("/Publish")));
+  await using tablet = await Endpoint.open({ ...deviceOf("ann"), fetch: noting });
+  // Unlike a thief's client, ours stops when it is retired. So it writes before its retirement, and the witnesses read after it.
+  async function postAsThief(device, what, hasLeft) {
+    await callWitnesses(id, "rest");
+    const sent = await device.send(groupOf(device), "I accept", { until: "stored" });
+    await eventually(what, () => hasLeft(sent));
+    await retireDevice(phone, device.address);
+    await callWitnesses(id, "start");
+  }
+
+  // This post itself may never leave. If the witnesses have the two lowest ids, only they can make the group's secret (decision 0023).
+  await postAsThief(tablet, "the thief's invitations", () => hasInvited);
   await phone.send(groupOf(phone), "My bag was stolen");
   await eventually("her new conversation", async () => (await read("record")).current === groupOf(phone));
   assert.deepEqual(
@@ -147,7 +134,9 @@ test("a retired device begins no conversation, and its post in an old one is mar
     [address, groupOf(phone)],
   );
 
-  await thieves[0].post(laptop, address, phone);
+  await postAsThief(laptop, "the thief's signature", ({ hash }) =>
+    ben.endpoint.state.posts.some((post) => post.hash === hash && post.signedBy.includes(laptop.address)),
+  );
   await eventually("the witness's judgement", async () => {
     const [, stolen] = (await read("notes/1")).notes;
     return stolen?.certifiedAt && stolen.device;

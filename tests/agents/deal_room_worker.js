@@ -1,6 +1,15 @@
 // The Worker of examples/deal-room, with the name that `AgentObjects` gives to its binding.
+// A request for `/witnesses/DEAL/METHOD` calls that method of both witnesses, so that a test can choose the order of events.
 import worker from "../../examples/deal-room/worker/index.js";
+import { witnessNames } from "../../examples/deal-room/worker/witness.js";
 
 export * from "../../examples/deal-room/worker/index.js";
 
-export default { fetch: (request, env, ctx) => worker.fetch(request, { ...env, Witness: env.WITNESS }, ctx) };
+export default {
+  async fetch(request, env, ctx) {
+    const [, route, id, method] = new URL(request.url).pathname.split("/");
+    if (route !== "witnesses") return worker.fetch(request, { ...env, Witness: env.WITNESS }, ctx);
+    await Promise.all(witnessNames(id).map((name) => env.WITNESS.getByName(name)[method]()));
+    return new Response();
+  },
+};
