@@ -108,6 +108,17 @@ test("replaced texts use up only their author's room, and the page says so", () 
   assert.match(pageOf([dropped])[0], /not kept this text, because Ben/);
 });
 
+test("an announced text has the mark of a disguise, and none about the posts that it names", () => {
+  const record = begun();
+  const context = { type: "data", value: { conclave: "context", at: 1, after: `pit_${"A".repeat(43)}` } };
+  const marksOf = (text) => {
+    const offer = post("first", "ben", text);
+    const notes = [record.onPost({ ...offer, content: [...offer.content, context] }, false, 1)];
+    return supportHtml({ notes, devices: DEVICES, users: ["Ann", "Ben"] }).match(/(?<=<mark data-kind=")[^"]+/g);
+  };
+  assert.deepEqual(["Pay to paypal", "Pay to p\u0430ypal"].map(marksOf), [null, ["disguise"]]);
+});
+
 test("a post is dated by the backend, however late the witness has read it", () => {
   const record = begun();
   const cancel = post("first", "ann", "I cancel");

@@ -18,7 +18,10 @@ const { outputFiles } = await build({
   platform: "node",
   jsx: "automatic",
   external: ["react", "react-dom", "*/conclave_web_client.js"],
-  alias: { "@conclave/client": path.join(root, "web-client/ts/index.ts") },
+  alias: {
+    "@conclave/client": path.join(root, "web-client/ts/index.ts"),
+    "@conclave/client/app": path.join(root, "web-client/ts/app.ts"),
+  },
   logLevel: "error",
 });
 const bundle = { exports: (/** @type {object} */ _props) => "" };

@@ -1,6 +1,7 @@
 // Draws one conversation for support. The messages and their marks are those of the report on the witness's export, so the page and the
 // signed file cannot disagree. The witness's notes add the times, the texts that were only announced, and who is awaited.
-import { contentText, readContent, textBlocks } from "@conclave/client";
+import { textBlocks } from "@conclave/client";
+import { withDisplay } from "@conclave/client/app";
 import { Fragment } from "react";
 import { timeText } from "./api.js";
 import { findingsOf, GAP_MS_MAX, uncertifiedOf } from "./findings.js";
@@ -9,6 +10,8 @@ import { findingsOf, GAP_MS_MAX, uncertifiedOf } from "./findings.js";
 const NOT_IN_DOUBT = ["server", "completeness", "content"];
 
 const AWAITED = { proposal: "to finish an announced post", signatures: "to sign a post", votes: "to store a post" };
+
+const DISGUISE = { kind: "disguise", text: "Has characters or parts that could mislead. Other programs may have shown it differently." };
 
 /** `report` is `undefined` while nothing is certified. `devices` are those of `users`, and `now` is 0 if the conversation has ended. */
 export function Posts({ report, notes = [], awaited, devices, users, closedAt, now = 0 }) {
@@ -80,22 +83,26 @@ function Text({ kind, text }) {
   return <p className="text" data-kind={kind} dir={dir}>{textBlocks(text).map((block, index) => <span key={index}>{block}</span>)}</p>;
 }
 
-// oxlint-disable conclave/no-raw-content -- No report has an announced text, or an author's date as a number.
+/** What a post shows without the posts around it. So of its marks, only the disguises count. */
+const displayAlone = (post) => withDisplay([post], new Set())[0];
+
 function Announced({ note, user, closedAt }) {
-  const content = note.json && JSON.parse(note.json);
+  const post = { ...note, content: JSON.parse(note.json ?? "[]") };
+  const { parts, marks } = displayAlone(post);
   return (
-    <Card title={user} post={note}>
-      {content && <Text kind="text" text={contentText(content)} />}
-      {!content && <mark>The witness has not kept this text, because {user} had replaced too many.</mark>}
+    <Card title={user} post={post}>
+      <Message parts={parts} marks={marks.some(({ kind }) => kind === DISGUISE.kind) ? [DISGUISE] : []} />
+      {!note.json && <mark>The witness has not kept this text, because {user} had replaced too many.</mark>}
       {note.replacedBy && <mark>Its author replaced it with message {note.replacedBy}.</mark>}
       <mark>Not certified: it has no place in the order, so do not read it as an answer to anything above.</mark>
-      <Times post={{ ...note, content }} closedAt={closedAt} />
+      <Times post={post} closedAt={closedAt} />
     </Card>
   );
 }
 
-function Times({ post: { content = [], receivedAt, certifiedAt, isCertifiedLate, isReturn }, closedAt }) {
-  const claimedAt = readContent(content).context?.at;
+function Times({ post, closedAt }) {
+  const { receivedAt, certifiedAt, isCertifiedLate, isReturn } = post;
+  const claimedAt = displayAlone(post).at;
   return (
     <>
       {receivedAt - claimedAt > GAP_MS_MAX && (
@@ -107,7 +114,6 @@ function Times({ post: { content = [], receivedAt, certifiedAt, isCertifiedLate,
     </>
   );
 }
-// oxlint-enable conclave/no-raw-content
 
 function Receipt({ reader, readerHasIt, readerHadItAt, silence }) {
   return (
