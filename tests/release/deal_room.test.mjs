@@ -113,7 +113,7 @@ describe("a dispute in the deal room", () => {
     const record = await recordOf("I cancel");
     assert.match(record, /Nothing shows yet that the browser of ben@example.org got it/);
     assert.doesNotMatch(record, /Not certified|dates it earlier/);
-    assert.match(await recordOf("Any news?"), /ben@example.org has been silent/);
+    assert.doesNotMatch(await recordOf("Any news?"), /silent/);
     await eventually("Ben's next mail", () => mailsTo(BEN) > mails);
   });
 
@@ -137,7 +137,6 @@ describe("a dispute in the deal room", () => {
       "It is Friday. I cancel.",
       "Here is the logo.",
     ]);
-    assert.match(await recordOf("Any news?"), /ben@example.org was silent here from this post until/);
   });
 
   test("a block hides nothing: the record shows that the blocker's browser got the post", async () => {

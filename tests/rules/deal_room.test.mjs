@@ -164,18 +164,31 @@ test("closing a deleted deal does not bring it back", () => {
   assert.equal(record.deal, undefined);
 });
 
+/** The sentences of support's page about silences. Each post is its author and its time, and the browsers of `signers` have signed it. */
+function silencesOf(times, now, signers = []) {
+  const posts = times.map(([author, at]) => entry(post("first", author, String(at))));
+  const notes = times.map(([author, at]) => ({
+    hash: String(at),
+    certifiedAt: at,
+    firstSigners: [author, ...signers],
+  }));
+  const messages = posts.map((_, index) => ({ number: index + 1, parts: [], marks: [] }));
+  const report = { messages, findings: [], result: { posts } };
+  return supportHtml({ report, notes, now, devices: DEVICES, users: ["Ann", "Ben"] }).match(/[\w ]+ silent/g) ?? [];
+}
+const ann = (at) => ["ann", at];
+const ben = (at) => ["ben", at];
+
+test("a day or less is no silence, however many posts the absent person has missed", () => {
+  assert.deepEqual(silencesOf([ann(0), ann(1), ben(17_000)], DAY_MS), []);
+  assert.deepEqual(silencesOf([ann(0), ann(1)], DAY_MS), []);
+});
+
 test("a silence stays in the record after its end, also if the browser has signed", () => {
-  const by = (author, certifiedAt, ...others) => ({
-    author,
-    hash: certifiedAt,
-    certifiedAt,
-    firstSigners: [author, ...others],
-  });
-  const silences = (now, ...notes) =>
-    findingsOf({ posts: notes.map(entry) }, notes, DEVICES, now).map(({ silence }) => silence);
-  assert.deepEqual(silences(4, by("ann", 1), by("ann", 2), by("ben", 3)), [{ until: 3 }, undefined, undefined]);
-  assert.deepEqual(silences(4, by("ann", 1, "ben"), by("ann", 2, "ben")), [undefined, undefined]);
-  assert.deepEqual(silences(2 * DAY_MS, by("ann", 1, "ben")), [{ until: undefined }]);
+  const later = 2 * DAY_MS;
+  assert.deepEqual(silencesOf([ann(0)], later, ["ben"]), ["Ben has been silent"]);
+  assert.deepEqual(silencesOf([ann(0), ann(1), ben(later)], later, ["ben"]), ["Ben was silent"]);
+  assert.deepEqual(silencesOf([ann(0), ann(later)], undefined), ["Ben has been silent"]);
 });
 
 test("the page does not wait for a retired device, and still names its user", () => {

@@ -6,7 +6,7 @@ export const GAP_MS_MAX = 300_000;
 /** A longer wait for an answer is a silence. */
 const ANSWER_MS_MAX = 86_400_000;
 
-/** Returns what the times show about each post of a report's `result`. `now` is 0 if the conversation has ended. */
+/** Returns what the times show about each post of a report's `result`. A silence counts until `now`, or else until the last post. */
 export function findingsOf({ posts: history, states = [] }, notes, devices, now) {
   const byHash = new Map(notes.map((note) => [note.hash, note]));
   const retiredAt = (device) =>
@@ -29,10 +29,7 @@ export function findingsOf({ posts: history, states = [] }, notes, devices, now)
       readerHadItAt: isOwnersSignature ? signedAt : undefined,
       // An author can announce a post, and propose it days later.
       isCertifiedLate: post.certifiedAt - post.receivedAt > GAP_MS_MAX,
-      silence:
-        posts[position - 1]?.author === post.author || post.certifiedAt === undefined
-          ? undefined
-          : silenceOf(reader, rest, now),
+      silence: posts[position - 1]?.author === post.author ? undefined : silenceOf(reader, rest, now),
     };
   });
 }
@@ -46,11 +43,9 @@ export function uncertifiedOf(history, notes) {
     .map((note) => ({ ...note, replacedBy: numbers.get(`${note.author} ${note.postId}`) }));
 }
 
-/** The reader was silent after the first of `posts` if no answer came for a day, or if two posts came without that browser's signature. */
+/** The reader was silent after the first of `posts` if no answer came for a day. */
 function silenceOf(reader, posts, now) {
   const answer = posts.find(({ author }) => author === reader);
-  const unanswered = answer ? posts.slice(0, posts.indexOf(answer)) : posts;
-  const wasAway = unanswered.filter(({ firstSigners }) => !firstSigners.includes(reader)).length >= 2;
-  const waitedMs = (answer?.certifiedAt ?? now) - posts[0].certifiedAt;
-  return wasAway || waitedMs > ANSWER_MS_MAX ? { until: answer?.certifiedAt } : undefined;
+  const endedAt = answer ? answer.certifiedAt : (now ?? posts.at(-1).certifiedAt);
+  return endedAt - posts[0].certifiedAt > ANSWER_MS_MAX ? { until: answer?.certifiedAt } : undefined;
 }

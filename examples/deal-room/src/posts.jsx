@@ -13,8 +13,8 @@ const AWAITED = { proposal: "to finish an announced post", signatures: "to sign 
 
 const DISGUISE = { kind: "disguise", text: "Has characters or parts that could mislead. Other programs may have shown it differently." };
 
-/** `report` is `undefined` while nothing is certified. `devices` are those of `users`, and `now` is 0 if the conversation has ended. */
-export function Posts({ report, notes = [], awaited, devices, users, closedAt, now = 0 }) {
+/** `report` is `undefined` while nothing is certified. `devices` are those of `users`, and only the current conversation has `now`. */
+export function Posts({ report, notes = [], awaited, devices, users, closedAt, now }) {
   if (report?.verdict === "failed") return <p role="alert">{report.headline}. {report.summary}</p>;
   const userOf = (device) => users[devices.indexOf(device)] ?? "a witness";
   const posts = report ? findingsOf(report.result, notes, devices, now) : [];

@@ -51,6 +51,7 @@ function Conversation({ deal, index, grant }) {
   const before = deal.conversations[index - 1];
   const moved = deal.users.filter((_, side) => before && before.devices[side] !== devices[side]);
   const hasEnded = address !== deal.current || deal.closedAt !== undefined;
+  const now = address === deal.current ? (deal.closedAt ?? Date.now()) : undefined;
   const userOf = (device) => deal.users[devices.indexOf(device)];
   return (
     <section aria-label={`Conversation ${index + 1}`}>
@@ -69,7 +70,7 @@ function Conversation({ deal, index, grant }) {
       {error ? (
         <p role="alert">This conversation could not be read. {error.message}</p>
       ) : (
-        <Posts {...{ report, notes, awaited, devices }} users={deal.users} closedAt={deal.closedAt} now={hasEnded ? 0 : Date.now()} />
+        <Posts {...{ report, notes, awaited, devices, now }} users={deal.users} closedAt={deal.closedAt} />
       )}
       {stops.map(({ device, at, endedAt }) => (
         <mark key={at}>
