@@ -145,12 +145,17 @@ test("a retired device begins no conversation, and its post in an old one is mar
   assert.equal((await read("record")).current, groupOf(phone));
 });
 
-test("the two people get one export at a time", async (t) => {
-  const { id, ann, pageWith } = await begin(t);
+test("each person gets one export at a time, so Ben cannot keep Ann from hers", { timeout: 4 * SOON_MS }, async (t) => {
+  const { id, pageWith } = await begin(t);
   await pageWith(/5 million.*<\/ol>/);
-  // An export now waits for her confirmation.
-  await ann.close();
-  const download = () => call("ben", `/${id}/exports/1`).then((answer) => answer.blob().then(() => answer.status));
-  assert.deepEqual(new Set(await Promise.all([download(), download()])), new Set([200, 429]));
-  assert.equal(await download(), 200);
+  const download = (user) => call(user, `/${id}/exports/1`).then((answer) => answer.blob().then(() => answer.status));
+  await callWitnesses(id, "holdExports");
+  // The refusal of one download shows that the other one is running.
+  const bens = [download("ben"), download("ben")];
+  await Promise.race(bens);
+  const anns = [download("ann"), download("ann")];
+  await Promise.race(anns);
+  await callWitnesses(id, "releaseExports");
+  for (const pair of [bens, anns]) assert.deepEqual(new Set(await Promise.all(pair)), new Set([200, 429]));
+  assert.equal(await download("ben"), 200);
 });

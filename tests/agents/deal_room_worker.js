@@ -1,9 +1,26 @@
 // The Worker of examples/deal-room, with the name that `AgentObjects` gives to its binding.
 // A request for `/witnesses/DEAL/METHOD` calls that method of both witnesses, so that a test can choose the order of events.
 import worker from "../../examples/deal-room/worker/index.js";
-import { witnessNames } from "../../examples/deal-room/worker/witness.js";
+import { Witness as RealWitness, witnessNames } from "../../examples/deal-room/worker/witness.js";
 
 export * from "../../examples/deal-room/worker/index.js";
+
+export class Witness extends RealWitness {
+  #release;
+
+  holdExports() {
+    this.#release = Promise.withResolvers();
+  }
+
+  releaseExports() {
+    this.#release.resolve();
+  }
+
+  async transcript(address, options) {
+    await this.#release?.promise;
+    return super.transcript(address, options);
+  }
+}
 
 export default {
   async fetch(request, env, ctx) {

@@ -47,7 +47,8 @@ async function routeDeal(request, user, witnesses, path) {
   if (exported && (isOpen || isSupport(user))) {
     const name = `deal-${deal.id}-${path.split("/").at(-1)}.jsonl`;
     const options = { confirm: true, headers: { "content-disposition": `attachment; filename="${name}"` } };
-    return isSupport(user) ? first.transcript(exported.address, options) : first.download(exported.address, options);
+    if (isSupport(user)) return first.transcript(exported.address, options);
+    return first.download(user, exported.address, options);
   }
   if (isSupport(user)) {
     const full = conversationAt("POST /quotas");

@@ -13,13 +13,27 @@ const DOWNLOAD_MS_MAX = 120_000;
 
 export const witnessNames = (id) => [`deal-${id}-a`, `deal-${id}-b`];
 
+/** Returns a function that runs one task at a time, in the order of its calls. It keeps no task's result. */
+function serialQueue() {
+  let idle = Promise.resolve();
+  return (task) => {
+    const result = idle.then(task);
+    // Expected: a failed task, whose own caller gets the error.
+    idle = Promise.allSettled([result]).then(() => undefined);
+    return result;
+  };
+}
+
 /** Beside the record, its storage has the time of each user's latest visit and mail: `visit/USER` and `mail/USER`. */
 export class Witness extends AgentObject {
   #kv = this.ctx.storage.kv;
   #record = new DealRecord(this.#kv);
-  /** The latest attempt to send a mail. */
-  #mailing;
-  #isDownloading = false;
+  /** Each attempt must know whether the one before has sent a mail. */
+  #queueMail = serialQueue();
+  /** Making a file takes about three times its size in memory. */
+  #queueExport = serialQueue();
+  /** The users whose download is running. */
+  #downloading = new Set();
 
   async begin({ id, title, users }) {
     const witnesses = witnessNames(id).map((name) => `agent:${name}`);
@@ -72,21 +86,20 @@ export class Witness extends AgentObject {
   }
 
   /** Answers with the signed file of one conversation, which anybody can check. With `confirm`, it asks the members to sign its end. */
-  transcript(address, { confirm, headers }) {
-    return this.use(
-      async (endpoint) => new Response(await endpoint.export(address, { confirm, within: 3_000 }), { headers }),
-    );
+  async transcript(address, { confirm, headers }) {
+    const makeFile = () => this.use((endpoint) => endpoint.export(address, { confirm, within: 3_000 }));
+    return new Response(await this.#queueExport(makeFile), { headers });
   }
 
-  /** The same for the two people. They get one file at a time, because each is in memory until it has been read. */
-  async download(address, options) {
-    if (this.#isDownloading) return new Response("Another download is running. Try again soon.", { status: 429 });
-    this.#isDownloading = true;
+  /** The same for the two people. Each gets one file at a time, because it is in memory until it has been read. */
+  async download(user, address, options) {
+    if (this.#downloading.has(user)) return new Response("Your last download is still running.", { status: 429 });
+    this.#downloading.add(user);
     const { readable, writable } = new TransformStream();
     const file = this.transcript(address, options);
     const sending = file.then(({ body }) => body.pipeTo(writable, { signal: AbortSignal.timeout(DOWNLOAD_MS_MAX) }));
     // Expected: a failed export or a broken download, which the caller sees.
-    void Promise.allSettled([sending]).then(() => (this.#isDownloading = false));
+    void Promise.allSettled([sending]).then(() => this.#downloading.delete(user));
     return new Response(readable, await file);
   }
 
@@ -136,11 +149,7 @@ export class Witness extends AgentObject {
     const side = devices.indexOf(note.author);
     if (!deal.sendsMail || checks[side] !== "ok") return;
     await scheduler.wait(Math.max(note.seenAt + MAIL_DELAY_MS - Date.now(), 0));
-    const mail = () => this.#mailIfAway(deal.users[1 - side], note.seenAt);
-    // One attempt at a time, so that each knows whether a mail has left.
-    // Expected: an earlier failure, which its own caller has got.
-    this.#mailing = Promise.allSettled([this.#mailing]).then(mail);
-    await this.#mailing;
+    await this.#queueMail(() => this.#mailIfAway(deal.users[1 - side], note.seenAt));
   }
 
   /** A person gets one mail until her next visit, however much the other one writes. The mail has no text of a post. */
