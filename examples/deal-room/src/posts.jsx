@@ -2,7 +2,6 @@
 // signed file cannot disagree. The witness's notes add the times, the texts that were only announced, and who is awaited.
 import { textBlocks } from "@conclave/client";
 import { withDisplay } from "@conclave/client/app";
-import { Fragment } from "react";
 import { timeText } from "./api.js";
 import { findingsOf, GAP_MS_MAX, uncertifiedOf } from "./findings.js";
 
@@ -37,10 +36,10 @@ export function Posts({ report, notes = [], awaited, devices, users, closedAt, n
       {awaited && <Awaited awaited={awaited} states={report?.result.states} userOf={userOf} />}
       {/* Each author has a list of her own. In one list, a yes would seem to answer the other's text above it. */}
       {[...Map.groupBy(uncertified, ({ author }) => author)].map(([author, own]) => (
-        <Fragment key={author}>
+        <section key={author}>
           <h3>Only announced by {userOf(author)}</h3>
           <ul>{own.map((note) => <Announced key={note.hash} note={note} user={userOf(author)} closedAt={closedAt} />)}</ul>
-        </Fragment>
+        </section>
       ))}
     </>
   );
