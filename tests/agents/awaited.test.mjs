@@ -106,8 +106,9 @@ describe("the backend's times", { concurrency: true, timeout: 10 * SOON_MS }, ()
     const ben = await Liar.open(t, optionsOf("ben-step"));
     const { address } = ben.endpoint;
     await ben.endpoint.send(ann.address, "hello");
+    // An own post has no time until it has come back from the backend.
     const waitFor = (step, endpoint, other) =>
-      eventually(step, () => endpoint.awaited(other).then((wait) => wait?.for === step && wait));
+      eventually(step, () => endpoint.awaited(other).then((wait) => wait?.for === step && wait.since && wait));
 
     const [post] = await ben.announce(ann.address, ["without a context"]);
     const announced = await waitFor("proposal", ann, address);
