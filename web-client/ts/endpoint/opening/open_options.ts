@@ -139,6 +139,7 @@ export interface InvitationOptions {
    * Which invitations are admitted without a call of `Endpoint.accept`.
    *
    * - `"all"`, the default: every invitation, while strangers have room in the store. Its members keep a stranger's limits.
+   *   It checks nobody, so it also admits a retired device. Views mark that device's posts, and `serve` skips them.
    * - `"none"`: every stranger's invitation waits. A known agent needs none.
    * - A function: admits a conversation by returning `true`. Otherwise, or if it throws, the conversation waits. It is asked about every
    *   conversation that another agent begins, also a known one, except a direct one that you have accepted or named in `known`.
