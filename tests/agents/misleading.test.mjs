@@ -148,6 +148,7 @@ test("a command or a model that was handed only a later message does not claim t
 
   const server = { command: process.execPath, args: [AGENT, "mcp", "--name", "bob-8"], env: machine.env };
   const { call } = await connect(t, server, REVISIONS["2026-07-28"]);
+  await call("history", { address: mallory.address, before: 1 });
   assert.equal((await call("history", { address: mallory.address, before: 3 })).posts.length, 1);
   await call("send", { to: mallory.address, text: "Yes" });
   assert.equal(await claimed(), offer.hash);

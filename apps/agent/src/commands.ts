@@ -85,7 +85,7 @@ export function commands(signal: AbortSignal): Command {
     signal,
     options: () => program.opts(),
     allowlist: () => new Allowlist(program.opts()),
-    shown: () => new Shown(),
+    shown: () => new Shown("terminal"),
     print: (value, ...lines) => (program.opts()["json"] ? printJson(value) : printLines(lines)),
     withAgent:
       (action) =>
@@ -107,7 +107,7 @@ export function commands(signal: AbortSignal): Command {
 
 function addServers(
   program: Command,
-  { signal, options, allowlist, shown, print, withAgent }: Context,
+  { signal, options, allowlist, print, withAgent }: Context,
   version: string,
 ): void {
   program
@@ -169,7 +169,6 @@ function addServers(
             reply,
             concurrency,
             allowlist: allowlist(),
-            shown: shown(),
             signal,
             log,
           });

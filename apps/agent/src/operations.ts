@@ -10,7 +10,7 @@ import {
   readContent,
   ConclaveError,
 } from "@conclave/client";
-import { judgePost, withDisplay } from "@conclave/client/app";
+import { judgePost, skipMessage, withDisplay } from "@conclave/client/app";
 import { isUser, toAddress, toAgent } from "./addresses.js";
 import type { Allowlist } from "./allowlist.js";
 import { logFailure } from "./log.js";
@@ -25,8 +25,8 @@ const CATCH_UP_MS = 1_000;
 /** How long an agent that has just come online with pending posts waits for the deployment to refuse them. */
 const REFUSAL_WAIT_MS = 1_000;
 
-/** How many posts above a page of the history are read for its quotations and marks. */
-const POSTS_ABOVE = 32;
+/** How many posts above and below a page of the history are read for its quotations and marks. */
+const POSTS_AROUND = 32;
 
 /** The most names that one search reads. */
 const SEARCHED_AGENTS_MAX = 10_000;
@@ -156,12 +156,12 @@ export async function* counted(
   filter: Filter,
 ): AsyncGenerator<Delivery> {
   for await (const delivery of deliveries) {
-    const { message, acknowledge } = delivery;
+    const { message } = delivery;
     if (!(await isWanted(endpoint, delivery, filter))) continue;
     const { device } = await judgePost(endpoint, message.address, message);
     if (device === "ok") yield delivery;
     else {
-      await acknowledge();
+      await skipMessage(endpoint, delivery);
       console.error(`conclave-agent: dropped a message of ${message.author}, because that device is ${device}`);
     }
   }
@@ -215,11 +215,13 @@ async function oldestWanted(
 export async function historyPage(endpoint: Endpoint, address: Address, limit: number, before = Infinity) {
   const { total } = await endpoint.history(address, { limit: 1 });
   const end = Math.min(before, total);
-  const after = Math.max(0, end - limit);
-  return {
-    total,
-    entries: end > after ? (await endpoint.history(address, { after, limit: end - after })).entries : [],
-  };
+  return { total, entries: await postsBetween(endpoint, address, end - limit, end) };
+}
+
+/** The posts from the position `start` to the one before `end`. Both may lie outside the history. */
+async function postsBetween(endpoint: Endpoint, address: Address, start: number, end: number) {
+  const after = Math.max(0, start);
+  return end > after ? (await endpoint.history(address, { after, limit: end - after })).entries : [];
 }
 
 /** A {@link historyPage} to show. A retired or suspended device's post is marked, and is not `known`. */
@@ -232,7 +234,10 @@ export async function history(
 ) {
   await allowlist.require(endpoint, address);
   const { total, entries } = await historyPage(endpoint, address, limit, before);
-  const above = await historyPage(endpoint, address, POSTS_ABOVE, entries[0]?.position ?? 0);
+  const start = entries[0]?.position ?? 0;
+  const end = start + entries.length;
+  const above = await postsBetween(endpoint, address, start - POSTS_AROUND, start);
+  const below = await postsBetween(endpoint, address, end, Math.min(end + POSTS_AROUND, total));
   // Every spelling of a group's address must find the same stored judgements.
   const conversation = canonical(endpoint, address);
   const retired = new Set<string>();
@@ -247,7 +252,10 @@ export async function history(
     endpoint.address,
     ...(await endpoint.contacts()).flatMap(({ agent, standing }) => (standing === "known" ? [agent] : [])),
   ]);
-  const shown = withDisplay([...above.entries, ...entries], retired).slice(above.entries.length);
+  const shown = withDisplay([...above, ...entries, ...below], retired).slice(
+    above.length,
+    above.length + entries.length,
+  );
   const posts = shown.map((entry) => {
     const { position, hash, postId, author, content, isRetired } = entry;
     const isKnown = known.has(author) && !isRetired;
@@ -260,13 +268,17 @@ export async function history(
 export async function receivedView(endpoint: Endpoint, delivery: Delivery) {
   const { address, author, postId, content } = delivery.message;
   const { position } = await endpoint.proof(address, postId, { author });
-  const withAbove = async (count: number) => (await historyPage(endpoint, address, count + 1, position + 1)).entries;
   // A read verifies each post, and most messages name only the one above.
-  const near = await withAbove(1);
+  const near = await postsBetween(endpoint, address, position - 1, position + 1);
   const { context } = readContent(content);
+  const mayNameLater = context?.announced !== undefined || context?.meanwhile !== undefined;
   const isEnough =
-    context !== undefined && [context.after, context.replyTo ?? context.after].every((hash) => hash === near[0]?.hash);
-  const display = withDisplay(isEnough ? near : await withAbove(POSTS_ABOVE), new Set()).at(-1);
+    context !== undefined &&
+    !mayNameLater &&
+    [context.after, context.replyTo ?? context.after].every((hash) => hash === near[0]?.hash);
+  const end = position + 1 + (mayNameLater ? POSTS_AROUND : 0);
+  const around = isEnough ? near : await postsBetween(endpoint, address, position - POSTS_AROUND, end);
+  const display = withDisplay(around, new Set()).find((post) => post.position === position);
   if (display === undefined) throw new ConclaveError("not-found", "the message is no longer in the history");
   // As in the chat, the post right above needs no quotation.
   const isPlainReply = typeof display.quotation === "object" && display.quotation.isRightAbove;

@@ -21,13 +21,16 @@ const REMEMBERED_POSTS_MAX = 16_384;
 /** A read verifies each post, and most replies need only the last two. */
 const PAGE_POSTS = 8;
 
+/** Who gets the posts: a command's standard output, or a model or a program by `mcp` or `serve`. */
+type Reader = "terminal" | "handler";
+
 /** Returns `undefined` for a store in memory, which no other process can open. */
 const folderOf = ({ storeFile }: Endpoint): string | undefined => storeFile && `${storeFile}.shown`;
 
-/** The hashes in a conversation's file, in the order in which they were first handed out. */
-function readHashes(file: string): string[] {
+/** A conversation's file has a line for each post and its reader, in the order in which they were first handed out. */
+function readLines(file: string): string[] {
   try {
-    return fs.readFileSync(file, "utf8").match(/^pit_[\w-]{43}$/gm) ?? [];
+    return fs.readFileSync(file, "utf8").match(/^pit_[\w-]{43} \w+$/gm) ?? [];
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "ENOENT") logFailure("warn", "reading the shown posts", error);
     return [];
@@ -45,7 +48,12 @@ async function* newestFirst(endpoint: Endpoint, address: Address) {
 export class Shown {
   /** The hashes that this process has handed out, each with its conversation's file. */
   readonly #own = new Map<string, string>();
+  readonly #reader: Reader;
   #hasWarned = false;
+
+  constructor(reader: Reader) {
+    this.#reader = reader;
+  }
 
   /** Notes that these certified posts are handed out, in this order. */
   async note(endpoint: Endpoint, address: Address, posts: readonly Pick<Post, "author" | "hash">[]): Promise<void> {
@@ -54,12 +62,35 @@ export class Shown {
     const file = await this.#fileOf(endpoint, address);
     for (const hash of hashes) this.#own.set(hash, file);
     for (const oldest of [...this.#own.keys()].slice(0, -REMEMBERED_POSTS_MAX)) this.#own.delete(oldest);
+    this.#rewrite(endpoint, file, (lines) => [...lines, ...hashes.map((hash) => this.#lineOf(hash))]);
+  }
+
+  /** Undoes `note` for a post that may not have reached its reader. */
+  async retract(endpoint: Endpoint, address: Address, hash: string): Promise<void> {
+    const file = await this.#fileOf(endpoint, address);
+    this.#own.delete(hash);
+    this.#rewrite(endpoint, file, (lines) => lines.filter((line) => line !== this.#lineOf(hash)));
+  }
+
+  #lineOf(hash: string): string {
+    return `${hash} ${this.#reader}`;
+  }
+
+  /** A `wait` that only wakes a model shows it nothing. So a printed post counts only for the command `send`. */
+  #storedHashes(file: string): string[] {
+    return readLines(file).flatMap((line) => {
+      const [hash = "", reader] = line.split(" ");
+      return reader === "handler" || this.#reader === "terminal" ? hash : [];
+    });
+  }
+
+  #rewrite(endpoint: Endpoint, file: string, change: (lines: string[]) => string[]): void {
     const folder = folderOf(endpoint);
     if (folder === undefined) return;
     try {
       const draft = `${file}.${randomUUID()}`;
       fs.mkdirSync(folder, { recursive: true, mode: 0o700 });
-      const all = [...new Set([...readHashes(file), ...hashes])];
+      const all = [...new Set(change(readLines(file)))];
       fs.writeFileSync(draft, all.slice(-LOOK_BACK_POSTS_MAX).join("\n"), { mode: 0o600 });
       fs.renameSync(draft, file);
     } catch (error) {
@@ -79,9 +110,9 @@ export class Shown {
   async #lastWithoutGap(endpoint: Endpoint, address: Address): Promise<string | null> {
     const file = await this.#fileOf(endpoint, address);
     const own = [...this.#own].flatMap(([hash, itsFile]) => (itsFile === file ? hash : []));
-    const handedOut = [...(folderOf(endpoint) === undefined ? [] : readHashes(file)), ...own];
+    const handedOut = [...(folderOf(endpoint) === undefined ? [] : this.#storedHashes(file)), ...own];
     if (handedOut.length === 0) return null;
-    // A `wait` that only wakes a model shows it nothing. So no post counts that is newer than all of this process.
+    // Another process may serve another model. So no post counts that is newer than all of this process.
     let isTooNew = own.length > 0;
     let last: string | null = null;
     for await (const { author, hash, content, position } of newestFirst(endpoint, address)) {

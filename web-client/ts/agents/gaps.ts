@@ -1,11 +1,13 @@
 /**
- * In a group, `serve` skips the posts of a blocked member or a retired device, and answers the other members. Its next reply stands below a
- * post that no handler has seen, and must not claim that post. A skipped post leaves the inbox, and the agent may restart before that
- * reply. So each such *gap* is stored: at most one value for each group. Start at `Gaps.afterOf`.
+ * `serve` skips the posts of a blocked agent, and of a retired or suspended device. It may later answer another member, or the same one when
+ * the block has ended. That reply stands below a post that no handler has seen, and must not claim that post. A skipped post leaves the
+ * inbox, and the agent may restart before the reply. So each such *gap* is stored. Start at `Gaps.afterOf`.
+ *
+ * A conversation has at most one value, which is smaller than one stored post. So the quotas for posts limit these values too.
  */
-import { isGroup } from "../conversations/rules/address.js";
 import type { Endpoint } from "../endpoint/endpoint.js";
-import { addressHash } from "../rules/address_hash.js";
+import { hasCode } from "../rules/errors.js";
+import { gapKey } from "../rules/gap_key.js";
 import type { Address, Message, Post } from "../rules/types.js";
 
 /** How many posts above a gap are searched for one of another member. */
@@ -19,8 +21,6 @@ interface Gap {
 
 type PostName = Pick<Post, "author" | "postId">;
 
-const keyOf = async (address: Address): Promise<string> => `conversations/gap/${await addressHash(address)}`;
-
 export class Gaps {
   readonly #endpoint: Endpoint;
 
@@ -30,9 +30,12 @@ export class Gaps {
 
   /** Call it before the skipped message is acknowledged. */
   async open(address: Address, skipped: PostName): Promise<void> {
-    if (!isGroup(address)) return;
-    const position = await this.#positionOf(address, skipped);
-    await this.#endpoint.values.update<Gap>(await keyOf(address), (gap) => ({
+    const position = await this.#positionOf(address, skipped).catch((thrown: unknown) => {
+      // Expected: the app has deleted the conversation.
+      if (!hasCode(thrown, "not-found", "forgotten")) throw thrown;
+    });
+    if (position === undefined) return;
+    await this.#endpoint.values.update<Gap>(await gapKey(address), (gap) => ({
       first: Math.min(gap?.first ?? position, position),
       last: Math.max(gap?.last ?? position, position),
     }));
@@ -41,7 +44,7 @@ export class Gaps {
   /** The `after` of a reply: its message, or the last post above a gap. `queued` is the first earlier message that still waits. */
   async afterOf(message: Message, queued: PostName | undefined): Promise<string | null> {
     const { address, hash } = message;
-    const gap = isGroup(address) ? await this.#endpoint.values.get<Gap>(await keyOf(address)) : undefined;
+    const gap = await this.#endpoint.values.get<Gap>(await gapKey(address));
     const missed = Math.min(gap?.first ?? Infinity, queued ? await this.#positionOf(address, queued) : Infinity);
     if (missed === Infinity || missed >= (await this.#positionOf(address, message))) return hash;
     return this.#lastAbove(address, missed);
@@ -50,7 +53,7 @@ export class Gaps {
   /** The stored reply to this message admits a gap that ends above the message. */
   async close(address: Address, answered: PostName): Promise<void> {
     const position = await this.#positionOf(address, answered);
-    await this.#endpoint.values.update<Gap>(await keyOf(address), (gap) =>
+    await this.#endpoint.values.update<Gap>(await gapKey(address), (gap) =>
       gap && gap.last > position ? gap : undefined,
     );
   }

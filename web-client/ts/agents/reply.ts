@@ -58,7 +58,8 @@ export class Replier {
   async #store(reply: string | Content, { signal, onStored }: Attempt): Promise<void> {
     const endpoint = this.#endpoint;
     const { address, hash } = this.#message;
-    const hasContext = typeof reply !== "string" && hasOwnContext(reply, this.#message);
+    // A handler does not know that it has missed a post, so its own context would claim that one.
+    const hasContext = this.#after === hash && typeof reply !== "string" && hasOwnContext(reply, this.#message);
     const at = await endpoint.checkedNow();
     const content = hasContext ? reply : withContext(reply, { at, after: this.#after, replyTo: hash });
     await endpoint.sendOnce(address, hash, content, { until: "stored", signal }).catch((thrown: unknown) => {

@@ -60,6 +60,7 @@ interface Work extends Job {
   readonly id: string;
   /** The post's id. */
   readonly post: string;
+  readonly hash: string;
   readonly sender: AgentAddress;
   /** The sender's user once that is known, and otherwise the sender. */
   from: AgentAddress | UserAddress;
@@ -111,10 +112,10 @@ export class Server {
     try {
       for await (const delivery of this.#reader.exclusiveCursor({ takeOver, signal })) {
         const { id, sequence, message } = delivery;
-        const { address: conversation, author: sender, postId: post } = message;
+        const { address: conversation, author: sender, postId: post, hash } = message;
         const user = await this.#storedUserOf(sender);
         this.#scheduler.add(
-          { id, sequence, conversation, post, sender, from: user ?? sender },
+          { id, sequence, conversation, post, hash, sender, from: user ?? sender },
           this.#rankOf(delivery),
           user,
         );
@@ -190,7 +191,8 @@ export class Server {
   async #check(work: Work): Promise<Next> {
     const endpoint = this.#endpoint;
     const delivery = await this.#reader.reread(work);
-    if (delivery === undefined) return "done";
+    // Other code has acknowledged it. Only a reply shows that a handler has got it, perhaps in another tab.
+    if (delivery === undefined) return (await this.#hasReply(work)) ? "done" : this.#skip(work);
     const { standing, message } = delivery;
     const { id, sender } = work;
     if (standing === "blocked") return this.#skip(work);
@@ -199,7 +201,7 @@ export class Server {
     if (standing !== "known" && endpoint.state.keyChanges.some(({ address }) => address === sender))
       return this.#hold(work, `${sender} is held back, because this name has appeared with two keys`);
     // An earlier run has replied, and ended before the acknowledgment.
-    if ((await endpoint.findSent(message.address, message.hash)) !== undefined) return "finish";
+    if (await this.#hasReply(work)) return "finish";
 
     const { from, device } = await abortable(this.#judge.check(message.address, message), this.#ending.signal);
     work.from = from;
@@ -211,6 +213,10 @@ export class Server {
     }
     this.#emit(work, { kind: "dropped", id, sender, error: new Error(`${sender} is a ${device} device`) });
     return this.#skip(work);
+  }
+
+  async #hasReply({ conversation, hash }: Work): Promise<boolean> {
+    return (await this.#endpoint.findSent(conversation, hash)) !== undefined;
   }
 
   /** Ends a message that the handler will never get. */

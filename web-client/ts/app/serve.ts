@@ -4,8 +4,10 @@
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { invalidOptions } from "../rules/errors.js";
+import type { Delivery } from "../rules/types.js";
 import { optionCheck } from "../rules/util/options.js";
 import { partsOf } from "./parts.js";
+import { Gaps } from "../agents/gaps.js";
 import { Server } from "../agents/server.js";
 import type { MessageHandler, ServeOptions } from "../agents/types.js";
 
@@ -28,7 +30,8 @@ const checkOptions = /* @__PURE__ */ optionCheck<ServeOptions>({
  *   crash, unless its reply was stored. Meanwhile that sender's later messages in the conversation wait.
  * - A reply that cannot be sent, such as one over 32 KiB, is reported once.
  * - The senders take turns, all devices of a user as one, and each conversation keeps its order.
- * - The handler gets no message of a blocked agent or of a retired or suspended device.
+ * - The handler gets no message of a blocked agent or of a retired or suspended device. The next reply's context says that it was
+ *   written without that message, even if the handler returns a context of its own.
  *
  * @example
  * ```ts
@@ -47,4 +50,15 @@ export async function serve(endpoint: Endpoint, handler: MessageHandler, options
     throw invalidOptions("`concurrency` and `timeoutMs` are positive whole numbers");
   if (!Array.isArray(preferred)) throw invalidOptions("`preferred` is a list of addresses");
   return new Server(partsOf(endpoint), handler, options).run();
+}
+
+/**
+ * Acknowledges a message that nobody has read. Unlike after a plain `acknowledge`, the next reply of {@link serve} in that conversation
+ * says that it was written without this message.
+ *
+ * @throws {@link client!ConclaveError ConclaveError} if the endpoint fails.
+ */
+export async function skipMessage(endpoint: Endpoint, delivery: Delivery): Promise<void> {
+  await new Gaps(endpoint).open(delivery.message.address, delivery.message);
+  await partsOf(endpoint).reader.acknowledge([delivery.id]);
 }

@@ -68,6 +68,8 @@ export function registerTools(
       endpoint: Endpoint,
       input: z.output<z.ZodObject<Shape>>,
       signal: AbortSignal,
+      /** Aborts when the result can no longer reach the model, because the call is cancelled or overdue. */
+      abandoned: AbortSignal,
     ) => Promise<Record<string, unknown>>,
   ): void => {
     const annotations = { readOnlyHint: effect === "reads", destructiveHint: false };
@@ -82,7 +84,8 @@ export function registerTools(
       });
       const work = session.endpoint().then((endpoint) => {
         requireExact(context.mcpReq._meta);
-        return run(endpoint, input as z.output<z.ZodObject<Shape>>, context.mcpReq.signal);
+        const { signal } = context.mcpReq;
+        return run(endpoint, input as z.output<z.ZodObject<Shape>>, signal, AbortSignal.any([signal, ended.signal]));
       });
       try {
         return result(await Promise.race([work, overdue]));
@@ -141,7 +144,7 @@ export function registerTools(
       from: z.string().optional().describe("Only messages with this `sender` or `address`."),
       known_only: z.boolean().default(false).describe("Leave out strangers' messages."),
     },
-    async (endpoint, { wait_seconds, limit, from, known_only }, signal) => {
+    async (endpoint, { wait_seconds, limit, from, known_only }, signal, abandoned) => {
       const end = new AbortController();
       const timer = setTimeout(() => end.abort(), wait_seconds * 1000);
       signal.addEventListener("abort", () => end.abort());
@@ -150,8 +153,7 @@ export function registerTools(
         .finally(() => clearTimeout(timer));
       const messages = fitting(await Promise.all(deliveries.map((one) => operations.receivedView(endpoint, one))));
       const handedOut = deliveries.slice(0, messages.length);
-      // The result of a cancelled call reaches no model.
-      signal.throwIfAborted();
+      abandoned.throwIfAborted();
       session.remember(handedOut);
       for (const { message } of handedOut) await shown.note(endpoint, message.address, [message]);
       return { notice: UNTRUSTED, messages };
@@ -192,7 +194,7 @@ export function registerTools(
       limit: count(20, 100),
       before: z.int().min(0).optional().describe("A `position`, to read the messages before it."),
     },
-    async (endpoint, input, signal) => {
+    async (endpoint, input, _, abandoned) => {
       const { total, posts } = await operations.history(
         endpoint,
         allowlist,
@@ -201,7 +203,7 @@ export function registerTools(
         input.before,
       );
       const newest = fitting(posts.reverse()).reverse();
-      signal.throwIfAborted();
+      abandoned.throwIfAborted();
       await shown.note(endpoint, toAddress(input.address), newest);
       return { notice: UNTRUSTED, total, posts: newest };
     },

@@ -4,7 +4,7 @@ import { type MessageHandler, serve, type ServeEvent } from "@conclave/client/ap
 import type { Allowlist } from "../allowlist.js";
 import { report } from "../errors.js";
 import type { Input } from "../exact.js";
-import type { Shown } from "../shown.js";
+import { Shown } from "../shown.js";
 import { messageView } from "../views.js";
 import type { Handler } from "./handlers.js";
 
@@ -16,17 +16,21 @@ export interface Serving {
   /** Whether the handler's output is sent back. */
   readonly reply: boolean;
   readonly allowlist: Allowlist;
-  readonly shown: Shown;
   readonly signal: AbortSignal;
   readonly log: (event: ServeEvent["kind"], id: string, sender: AgentAddress, detail?: string) => void;
 }
 
 /** Serves until the signal aborts. Throws if the endpoint fails, or if another process already takes this agent's messages. */
 export function serveWith(endpoint: Endpoint, handler: Handler, serving: Serving): Promise<void> {
-  const { reply, allowlist, shown, log, ...options } = serving;
+  const { reply, allowlist, log, ...options } = serving;
+  const shown = new Shown("handler");
   const handle: MessageHandler = async (message, { id, standing, signal }) => {
+    // The program may call `send` before it ends.
     await shown.note(endpoint, message.address, [message]);
-    const output = await handler(messageView({ id, standing, message }), signal);
+    const output = await handler(messageView({ id, standing, message }), signal).catch(async (error: unknown) => {
+      await shown.retract(endpoint, message.address, message.hash);
+      throw error;
+    });
     if (!reply) return undefined;
     // The program has succeeded, so a reply that cannot be sent must not run it again.
     const drop = (error: unknown): undefined => {
