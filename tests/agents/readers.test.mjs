@@ -2,6 +2,7 @@
 // The pages are drawn in happy-dom. Add a new reader to `PAGES`.
 
 import assert from "node:assert/strict";
+import { createHash, randomBytes } from "node:crypto";
 import path from "node:path";
 import { after, before, test } from "node:test";
 import { build } from "esbuild";
@@ -13,6 +14,8 @@ import { conversation, listDevices, retireDevice } from "../../target/client-pac
 import { Chat, ConclaveProvider, ConversationList } from "../../target/client-package/dist/react.js";
 import { checkExport, reportText } from "../../target/client-package/dist/verify.js";
 import { DELAYED, Deployment, temporaryFolder } from "../support/deployment.mjs";
+import { AGENT } from "../support/machine.mjs";
+import { connect, REVISIONS } from "../support/mcp.mjs";
 import { root } from "../support/project.mjs";
 import { supportHtml } from "../support/support_page.mjs";
 import { until } from "../support/until.mjs";
@@ -23,7 +26,7 @@ const offerOf = (price, sentences = 3) =>
   `${"On the terms that we have discussed. ".repeat(sentences)}I offer ${price}`;
 
 const folder = temporaryFolder();
-let deployment, ann, ben, postsView, postItem;
+let deployment, ann, ben, model, postsView, postItem;
 
 /** Imports a page's module, which names the client by its package. */
 async function importBundled(file) {
@@ -46,18 +49,23 @@ async function bensDevice(name) {
   return Endpoint.open({ url: deployment.url, store, credential: await loginOf("ben") });
 }
 
-before(async () => {
+before(async (t) => {
   const variables = { ...WITH_USERS, CONCLAVE_FILES_ENABLED: "true" };
   deployment = await Deployment.start({ ...DELAYED, shards: 1, variables });
   const { url } = deployment;
-  ann = await Endpoint.open({ url, name: "ann", newDevices: "ask", store: ":memory:", credential: PROGRAM_KEY });
+  const store = path.join(folder.path, "ann.db");
+  ann = await Endpoint.open({ url, name: "ann", newDevices: "ask", store, credential: PROGRAM_KEY });
   ben = await bensDevice("laptop");
+  const args = [AGENT, "mcp", "--url", url, "--name", "ann", "--store", store];
+  const server = { command: process.execPath, args, env: { CONCLAVE_CREDENTIAL: PROGRAM_KEY } };
+  model = await connect(t, server, REVISIONS["2026-07-28"]);
   const window = new Window();
   Object.assign(globalThis, { window, document: window.document, innerWidth: 0, innerHeight: 0 });
   ({ postsView } = await importBundled("www/verify/posts.ts"));
   ({ postItem } = await importBundled("apps/cli/init/templates/plain/src/post.js"));
 });
 after(async () => {
+  await model?.client.close();
   await Promise.all([ann?.close(), ben?.close()]);
   await deployment?.stop();
   folder.remove();
@@ -71,35 +79,31 @@ async function rendered(component, props, find) {
   return until(component.name, () => find(page)?.cloneNode(true)).finally(() => app.unmount());
 }
 
-/** Each page draws the last post. The selectors find its pieces. */
+/** Each page draws the post at a position. The selectors find its pieces. */
 const PAGES = {
   "the chat": {
-    draw: ({ messages }) =>
-      rendered(
-        Chat,
-        { address: ben.address },
-        (page) => page.querySelectorAll("[data-status=certified]")[messages.length - 1],
-      ),
+    draw: (_, position) =>
+      rendered(Chat, { address: ben.address }, (page) => page.querySelectorAll("[data-status=certified]")[position]),
     parts: { text: "[data-kind=text]", data: "[data-kind=data]", file: ".conclave-attachment bdi" },
     quotation: "blockquote",
     marks: ["[data-mark]", "data-mark"],
   },
   "the plain starter": {
-    draw: async () => postItem((await conversation(ann, ben.address).load()).rows.at(-1)),
+    draw: async (_, position) => postItem((await conversation(ann, ben.address).load()).rows[position]),
     parts: { text: ".text", data: ".data", file: ".file" },
     quotation: "blockquote",
     marks: ["mark", "class"],
   },
   "the page that checks a file": {
-    draw: (report) => postsView(report)[0].querySelector("li:last-child"),
+    draw: (report, position) => postsView(report)[0].querySelectorAll("li")[position],
     parts: { text: ".text", data: "pre", file: ".file" },
     quotation: ".replied",
     marks: [".warning[data-kind]", "data-kind"],
   },
   "support's page": {
-    async draw(report) {
+    async draw(report, position) {
       const html = await supportHtml({ report, devices: [ann.address, ben.address], users: ["ann", "ben"] });
-      return Object.assign(document.createElement("div"), { innerHTML: html }).querySelector("ol > li:last-child");
+      return Object.assign(document.createElement("div"), { innerHTML: html }).querySelectorAll("ol > li")[position];
     },
     parts: { text: "[data-kind=text]", data: "[data-kind=data]", file: "[data-kind=file]" },
     quotation: "blockquote",
@@ -137,8 +141,8 @@ function assertPage(page, post, { parts, quotation, marks }) {
 }
 
 /** A terminal shows only marked posts. */
-function assertTerminal(report, { parts, quotation, marks }) {
-  const message = report.messages.at(-1);
+function assertTerminal(report, position, { parts, quotation, marks }) {
+  const message = report.messages[position];
   const blocks = reportText({ ...report, messages: [message] }).split("\n\n");
   const block = blocks.find((one) => one.startsWith(`Message ${message.number}, from`));
   if (marks.length === 0) return assert.equal(block, undefined);
@@ -155,6 +159,23 @@ function assertTerminal(report, { parts, quotation, marks }) {
   );
 }
 
+/** A model gets the parts sorted by their kinds. The page ends with the post, so the agent must read around it. */
+async function assertModel(position, { parts, quotation, marks }) {
+  const { posts } = await model.call("history", { address: ben.address, limit: 1, before: position + 1 });
+  const [{ text, data = [], files = [], retired, ...post }] = posts;
+  const all = (kind) => parts.flatMap((part) => part[kind] ?? []);
+  assert.deepEqual(
+    [text, data.map((value) => JSON.stringify(value)), files.map(({ name }) => name)],
+    [all("text").join("\n"), all("data"), all("file")],
+  );
+  if (quotation) {
+    const { number, author, ...quoted } = quotation;
+    assert.partialDeepStrictEqual(post.quotation, { position: number - 1, isShortened: false, ...quoted });
+    assert.match(post.quotation.author, new RegExp(author));
+  } else assert.equal(post.quotation, marks.includes("stray-reply") ? "not-shown" : undefined);
+  assert.deepEqual([...(post.marks ?? []).map(({ kind }) => kind), ...(retired ? ["retired"] : [])], marks);
+}
+
 /** A line shows only a post's start, or else its first file, and its author's state. */
 async function assertList({ parts, marks }) {
   const start = parts.flatMap(({ text, data }) => text ?? data ?? []).join("\n") || parts[0].file;
@@ -165,12 +186,14 @@ async function assertList({ parts, marks }) {
   assert.equal(/retired/i.test(line.textContent), marks.includes("retired"));
 }
 
-async function assertAllShow(t, expected) {
+async function assertAllShow(t, expected, { postsBelow = 0 } = {}) {
   const report = await checkExport(await ann.export(ben.address), { key: await ann.registryKey() });
+  const position = report.messages.length - 1 - postsBelow;
   for (const [name, page] of Object.entries(PAGES))
-    await t.test(name, async () => assertPage(page, await page.draw(report), expected));
-  await t.test("the terminal", () => assertTerminal(report, expected));
-  await t.test("the list", () => assertList(expected));
+    await t.test(name, async () => assertPage(page, await page.draw(report, position), expected));
+  await t.test("the terminal", () => assertTerminal(report, position, expected));
+  await t.test("the MCP agent", () => assertModel(position, expected));
+  if (postsBelow === 0) await t.test("the list", () => assertList(expected));
 }
 
 /** By default, the author has seen every post. Resolves when both members have this one. */
@@ -229,6 +252,27 @@ for (const [kind, contextAfter] of Object.entries({
     await say(ann, "Yes", contextAfter(hash));
     await assertAllShow(t, { parts: [{ text: "Yes" }], marks: [kind] });
   });
+
+test("a yes above a post that its author had seen has the mark overtaking", async (t) => {
+  // Between two members, no post overtakes an announced one by itself. So Ben repeats a post, under an id that gives Ann its hash early.
+  const { postId } = await ben.send(ann.address, "Do you accept?");
+  const { recordCore, hash } = await ben.proof(ann.address, postId);
+  const id = randomBytes(32);
+  const intent = JSON.stringify({
+    ...JSON.parse(recordCore).action.postIntent,
+    postId: `pst_${id.toString("base64url")}`,
+  });
+  const digest = createHash("sha256").update(`org.social-harness/client/v2/post-intent\0${intent}`);
+  await ann.send(
+    ben.address,
+    withContext("Yes", { at: ann.now(), after: hash, meanwhile: `pit_${digest.digest("base64url")}` }),
+  );
+  const { total } = await ann.history(ben.address);
+  t.mock.method(crypto, "getRandomValues", () => id, { times: 1 });
+  await ben.send(ann.address, "Do you accept?");
+  await until("the post", async () => (await ann.history(ben.address)).total > total);
+  await assertAllShow(t, { parts: [{ text: "Yes" }], marks: ["overtaking"] }, { postsBelow: 1 });
+});
 
 test("the chat draws a line in place of a hidden post, and warns before she writes below it", async () => {
   await listDevices(ann, ben.user);
