@@ -36,8 +36,10 @@ class Page {
     t.after(() => this.close());
   }
 
-  async open(options) {
+  async open({ rowsPerPage, ...options } = {}) {
     this.endpoint = await Endpoint.open({ ...placeOf(this.name), ...options });
+    if (rowsPerPage)
+      Object.defineProperty(this.endpoint, "limits", { value: { ...this.endpoint.limits, rowsPerPage } });
     this.view = conversation(this.endpoint, this.address);
     this.unsubscribe = this.view.subscribe(({ rows, changedRows }) => {
       if (changedRows.length > 0) this.everMarked.add("contradicted");
@@ -178,6 +180,8 @@ test("among three, a yes to the announced posts of two honest members is never m
   const [cem] = others;
   const announced = await ben.announce(group, [OFFER, QUESTION].map(post));
   await cem.reply(QUESTION, "I would");
+  await ann.row("I would", "sent");
+  await ann.reopen();
   await ann.reply("I would", YES);
   await ben.certify(group, announced);
   assert.deepEqual([await ann.outcome(), ...ann.everMarked, ...cem.everMarked], [GREEN]);
@@ -284,3 +288,74 @@ for (const loadsIt of [false, true])
     assert.deepEqual(await ann.outcome(), loadsIt ? GREEN : marked("other-posts"));
     assert.deepEqual([before.unread, before.rows[0].followsGap, ann.view.get().rows[0].followsGap], [0, true, false]);
   });
+
+test("a correction stays buried although a tab that nobody looks at has loaded it", async (t) => {
+  const { group, ben, ann: hidden } = await meet(t);
+  await ben.endpoint.send(group, post(OFFER));
+  await hidden.read(OFFER, "certified");
+  for (const text of [LOWER_OFFER, "A clause", QUESTION]) await ben.endpoint.send(group, post(text));
+  await hidden.row(QUESTION, "certified");
+  const ann = new Page(t, hidden.name, group);
+  await ann.open({ rowsPerPage: 2 });
+  await ann.read(QUESTION, "certified");
+  const showsGap = async ({ view }) => (await view.load()).rows[0].followsGap;
+  // Marking an announced post as read makes a tab store its notes at once.
+  await ben.announce(group, [post("Well?")]);
+  await hidden.view.markRead([await hidden.row("Well?", "sent")]);
+  assert.deepEqual([await showsGap(hidden), await showsGap(ann)], [false, true]);
+  await hidden.view.markRead();
+  await until("the gap to close", async () => !(await showsGap(ann)));
+});
+
+test("a post whose file was on its way during a change does not use up the warning", async (t) => {
+  const { group, ben, ann } = await meet(t);
+  await ann.row("Hello", "certified");
+  const upload = Promise.withResolvers();
+  t.mock.method(ann.endpoint, "attach", () => upload.promise);
+  const sending = ann.view.send("", { files: [new Blob(["a plan"])] });
+  const [offer] = await ben.announce(group, [post(OFFER)]);
+  await ann.row(OFFER, "sent");
+  await ben.certify(group, [{ ...offer, content: post(LOWER_OFFER) }]);
+  await ann.row(LOWER_OFFER, "certified");
+  upload.resolve({ type: "text", text: "a plan" });
+  await sending;
+  await ann.view.send(YES);
+  assert.deepEqual(await ann.outcome(), marked("other-posts"));
+});
+
+for (const first of [OFFER, LOWER_OFFER])
+  test(`an invitation shows "${OFFER}", and its first post is "${first}"`, async (t) => {
+    meetings += 1;
+    const ben = await Liar.open(t, placeOf(`ben-${meetings}`));
+    const ann = new Page(t, `ann-${meetings}`, ben.endpoint.address);
+    await ann.open({ accept: () => false });
+    const invitations = ann.endpoint.invitations.bind(ann.endpoint);
+    // A preview also shows a proposal that the engine will refuse. No endpoint writes one, so this stands in for it.
+    const forge = (invitation) => ({ ...invitation, preview: async () => post(OFFER) });
+    if (first !== OFFER) t.mock.method(ann.endpoint, "invitations", async () => (await invitations()).map(forge));
+    await ben.endpoint.send(ann.endpoint.address, post(first), { until: "stored" });
+    await until("the preview", async () => (await ann.view.load()).invitation?.preview === OFFER);
+    await ann.reopen();
+    await ann.view.accept();
+    await ann.read(first, "certified");
+    await ann.view.send(YES);
+    assert.deepEqual(await ann.outcome(), first === OFFER ? GREEN : marked("other-posts"));
+  });
+
+test("a yes is marked if two liars announce their offers in one order, and have them certified in the other", async (t) => {
+  const { group, ben, ann, others } = await meet(t, "cem");
+  const hello = await others[0].row("Hello", "certified");
+  await others[0].close();
+  const cem = await Liar.open(t, placeOf(others[0].name));
+  const below = ({ hash }, text) => withContext(text, { at: Date.now(), after: hash });
+  const better = await cem.prepare(group, below(hello, OFFER));
+  const lower = await ben.announce(group, [below(better, LOWER_OFFER)]);
+  await cem.announce(group, [better]);
+  await ann.reply(OFFER, YES);
+  const shown = ann.view.get().rows.map(({ text }) => text);
+  assert.deepEqual(shown, ["Hello", LOWER_OFFER, OFFER, YES]);
+  await cem.certify(group, [better]);
+  await until("his proposal", () => ann.endpoint.state.posts.some(({ stage }) => stage !== "sent"));
+  await ben.certify(group, lower);
+  assert.deepEqual(await ann.outcome(), marked("other-posts"));
+});

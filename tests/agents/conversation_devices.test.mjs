@@ -253,3 +253,20 @@ test("a sign-out waits until the stored posts have left, and the other member se
   const reader = watched(conversation(await device("yan", "pc"), leaver.address));
   await reader.when("the last post", ({ rows }) => rows[1]?.text === "goodbye" && rows[1].status === "failed");
 });
+
+test("a reply is marked if a held device's post lies above the loaded page", async () => {
+  const fund = await open("fund", { newDevices: "ask" });
+  Object.defineProperty(fund, "limits", { value: { ...fund.limits, rowsPerPage: 2 } });
+  const laptop = await device("ivo", "laptop");
+  await lookUp(fund, "user:ivo");
+  const phone = await device("ivo", "phone");
+  const group = groupOf(fund, laptop, phone);
+  await phone.send(group, "All prices are in cents");
+  for (const text of ["I offer 500", "Do you accept?"]) await laptop.send(group, text);
+  await until("the last post", async () => (await fund.history(group)).total === 3);
+  const reader = watched(conversation(fund, group));
+  const { rows } = await reader.shows("I offer 500 certified", "Do you accept? certified");
+  await reader.send("Yes");
+  const answered = await reader.when("her yes", ({ rows }) => rows.at(-1).mine);
+  assert.deepEqual([rows[0].followsGap, answered.rows.at(-1).marks], [true, [{ kind: "other-posts" }]]);
+});

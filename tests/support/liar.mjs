@@ -106,8 +106,17 @@ export class Liar {
   }
 
   /**
+   * Makes a post that nobody learns of, so that another liar can name its `hash`. Pass the result to `announce` or `certify`.
+   * @param {Address} address @param {Content} content
+   */
+  async prepare(address, content) {
+    const [post] = await this.#sendFromCopy(address, [content], new SpoilingNetwork((messages) => messages));
+    return post;
+  }
+
+  /**
    * Announces posts, proposes none, and goes away. Returns each post's `content`, `postId` and `hash`.
-   * @param {Address} address @param {(string | Content)[]} contents
+   * @param {Address} address @param {(string | Content | Post)[]} contents
    */
   announce(address, contents) {
     const onlyNotices = new SpoilingNetwork((messages) => messages.filter((message) => !isNotice(message)));
@@ -145,27 +154,30 @@ export class Liar {
       return fetch(url, init);
     };
     this.#endpoint = await Endpoint.open({ ...this.#options, fetch: held });
-    for (const post of posts) await this.#store(address, post);
+    for (const post of posts) await this.#store(this.#endpoint, address, post);
     online.resolve(undefined);
   }
 
-  /** A send draws its post's id before it awaits anything. @param {Address} address @param {Post} post */
-  async #store(address, { content, postId }) {
+  /** A send draws its post's id before it awaits anything. @param {Endpoint} endpoint @param {Address} address @param {Post} post */
+  async #store(endpoint, address, { content, postId }) {
     const id = postId && Buffer.from(postId.slice("pst_".length), "base64url");
     const random = id ? this.#t.mock.method(crypto, "getRandomValues", () => id, { times: 1 }) : undefined;
-    const sending = this.#endpoint.send(address, content, { until: "stored" });
+    const sending = endpoint.send(address, content, { until: "stored" });
     random?.mock.restore();
     const sent = await sending;
     if (postId !== undefined && sent.postId !== postId) throw new Error("the liar could not choose his post's id");
+    return { ...sent, content };
   }
 
-  /** @param {Address} address @param {(string | Content)[]} contents @param {SpoilingNetwork} network */
+  /** @param {Address} address @param {(string | Content | Post)[]} contents @param {SpoilingNetwork} network */
   async #sendFromCopy(address, contents, network) {
     await using copy = await Endpoint.open({ ...this.#options, store: await this.#copyStore(), fetch: network.fetch });
     await settled(copy);
     const posts = [];
-    for (const content of contents)
-      posts.push({ ...(await copy.send(address, content, { until: "stored" })), content });
+    for (const content of contents) {
+      const post = typeof content === "object" && "content" in content ? content : { content };
+      posts.push(await this.#store(copy, address, post));
+    }
     await until("the liar's notices to leave", () => network.notices >= posts.length);
     // A copy that is online would wait for its spoiled messages before it closes.
     network.cut();

@@ -50,7 +50,7 @@ export interface LoadedConversation<R = Row> {
   /** Whether retirements keep this agent from seeing another post certified. */
   readonly isEnded: boolean;
   readonly unread: number;
-  /** The hash of the first unread post above the rows. */
+  /** The hash of the first unread or held post above the rows. */
   readonly buried: string | undefined;
   /** The entries of the inbox that `markRead` may acknowledge, oldest first. None is newer than the loaded history. */
   readonly deliveries: readonly Unacknowledged[];
@@ -152,7 +152,7 @@ export class ConversationLoader {
       members,
       isEnded: ending !== undefined,
       unread: unread.size,
-      buried: window.start > 0 ? buriedOf(unread, { entries, hasNewer, deliveries }) : undefined,
+      buried: window.start > 0 ? buriedOf(unread, members, { ...marks, entries, hasNewer }) : undefined,
       deliveries,
     };
   }

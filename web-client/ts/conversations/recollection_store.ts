@@ -2,12 +2,14 @@
  * What a person was shown must outlast a reload, and count in all her tabs. This is a write-behind cache of one conversation's
  * `Recollection`. Most posts are certified before the write is due, and so cost none. Start at `show`.
  */
+import { excerptText } from "../rules/display/excerpt.js";
 import type { Address, AgentAddress, HistoryEntry } from "../rules/types.js";
 import { CoalescingTask } from "../rules/util/coalescing_task.js";
 import { recollectionKey } from "../rules/view_keys.js";
 import { only } from "./changes.js";
 import type { LoadedConversation } from "./loader.js";
 import { type Note, Recollection, type Tail } from "./rules/recollection.js";
+import { invertedOf } from "./rules/shown.js";
 import type { Services } from "./services.js";
 
 const WRITE_DELAY_MS = 1_000;
@@ -15,14 +17,15 @@ const WRITE_DELAY_MS = 1_000;
 /** How many posts outside the view's window one call reads. */
 const POSTS_PER_READ = 32;
 
-function tailOf({ rows, entries, total, preview, hasNewer }: LoadedConversation, own: AgentAddress): Tail {
+function tailOf({ rows, total, preview }: LoadedConversation, own: AgentAddress): Tail {
   const previewed = new Set(preview.map(({ hash }) => hash));
   const theirs = rows.filter(({ entry, author }) => entry === undefined && author !== own);
+  const pending = theirs.filter(({ hash }) => !previewed.has(hash));
   return {
     total,
-    pending: theirs.filter(({ hash }) => !previewed.has(hash)),
+    pending,
     preview: theirs.filter(({ hash }) => previewed.has(hash)),
-    reaches: (hash) => !hasNewer && entries.some((entry) => entry.hash === hash),
+    inverted: invertedOf(pending),
   };
 }
 
@@ -58,7 +61,14 @@ export class RecollectionStore {
       if (certified.length === 0) break;
       if (start === this.#current.start) this.#current = this.#current.pass(certified);
     }
+    if (this.#current.awaitsFirstPost) await this.#compareFirstPost(loaded);
     this.#current = this.#current.show(tailOf(loaded, this.#services.endpoint.address));
+    this.#schedule();
+  }
+
+  /** See `Recollection.reach`. */
+  reach(hashes: ReadonlySet<string>): void {
+    this.#current = this.#current.reach(hashes);
     this.#schedule();
   }
 
@@ -72,6 +82,13 @@ export class RecollectionStore {
   #takeStored(notes: readonly Note[] | undefined, expected: Recollection): void {
     this.#stored = new Recollection(notes);
     this.#current = this.#current.merge(expected, this.#stored);
+  }
+
+  async #compareFirstPost(loaded: LoadedConversation): Promise<void> {
+    const oldest = loaded.total > 0 ? await this.#postsFrom(0, loaded) : [];
+    const posts = [...oldest, ...loaded.entries, ...loaded.pending];
+    const first = posts.find(({ author }) => author !== this.#services.endpoint.address);
+    if (first !== undefined) this.#current = this.#current.compareFirstPost(first, excerptText(first.content));
   }
 
   async #postsFrom(start: number, { entries, total, source }: LoadedConversation): Promise<readonly HistoryEntry[]> {
@@ -101,7 +118,8 @@ export class RecollectionStore {
 
   async #isForgotten(): Promise<boolean> {
     const { endpoint, catalog } = this.#services;
-    const isListed = (await catalog.get()).posts.has(this.#address);
+    const { posts, invitations } = await catalog.get();
+    const isListed = posts.has(this.#address) || invitations.has(this.#address);
     return !isListed && !endpoint.state.posts.some(({ address }) => address === this.#address);
   }
 

@@ -63,6 +63,10 @@ export function sendPost(
     const body = [...bodyOf(content, files.length > 0)];
     const seen = contextOfShown(shown, endpoint.address, earlier);
     const later = contextOfLater(shown, lastShown, endpoint.address);
+    // Now, or a post with a slow file would use up the warning about a change that she has yet to answer.
+    const finding = findDoubts();
+    // Expected: the error that is thrown below.
+    finding.catch(() => undefined);
     // Only this post waits for its files. Without files nothing is awaited, so posts keep the order of their calls.
     if (files.length > 0) {
       await abortable(roster.checkPosting(), signal);
@@ -70,7 +74,7 @@ export function sendPost(
     }
     await waitForTurn(address, signal);
     await abortable(roster.checkPosting(), signal);
-    const doubts = await abortable(findDoubts(), signal);
+    const doubts = await abortable(finding, signal);
     const admission = doubts && contextOfDoubts(shown, doubts);
     const at = await endpoint.checkedNow();
     signal?.throwIfAborted();

@@ -125,6 +125,7 @@ export class View implements ConversationView {
     const { see, acknowledge } = marksFor(read, loaded);
     const { unread, endpoint } = this.#services;
     const { buried } = loaded;
+    if (!loaded.hasNewer) this.#recollection.reach(read);
     // First, because the acknowledgment deletes the only other trace of that post.
     if (buried !== undefined) await this.#recollection.save((current) => current.skip(buried));
     const marking = Promise.all([unread.see(this.address, see), unread.acknowledge(this.address, acknowledge)]);
@@ -263,6 +264,7 @@ export class View implements ConversationView {
     const loaded = await this.#loader.read(source, move);
     checkMembership(this.#written, loaded.members, endpoint);
     await this.#recollection.show(loaded);
+    if (move !== "stay" && !loaded.hasNewer) this.#recollection.reach(new Set(loaded.rows.map(({ hash }) => hash)));
     if (!this.isWatched || source !== this.#loaded?.source) this.#grace.reset();
     this.#loaded = loaded;
     const { rows, hasOlder, hasNewer, unread, members, isEnded } = loaded;
@@ -331,8 +333,16 @@ export class View implements ConversationView {
     const content = await invitation
       .preview()
       .catch(log.onFailure("previewing an invitation", { conversation: this.address }));
-    // Without one, the next read asks again.
-    this.#preview = content ? { text: excerptText(content) } : "unknown";
-    if (content) this.#live.refresh();
+    if (!content) {
+      // The next read asks again.
+      this.#preview = "unknown";
+      return;
+    }
+    const text = excerptText(content);
+    await this.#recollection
+      .save((current) => current.showInvitation(text))
+      .catch(log.onFailure("storing which posts were shown"));
+    this.#preview = { text };
+    this.#live.refresh();
   }
 }

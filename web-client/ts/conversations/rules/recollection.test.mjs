@@ -18,8 +18,7 @@ function show(before, screen) {
   const [certified, pending = [], preview = []] = screen.split("|").map(postsOf);
   let after = before;
   while (after.start < certified.length) after = after.pass(certified.slice(after.start, after.start + 3));
-  const reaches = (wanted) => certified.some(({ hash }) => hash === wanted);
-  return after.show({ total: certified.length, pending, preview, reaches });
+  return after.show({ total: certified.length, pending, preview, inverted: [] });
 }
 
 /** Each screen is another visit. */
@@ -71,7 +70,12 @@ test("a buried post is a gap until it is loaded, also once it is marked as read"
   const empty = new Recollection();
   assert.equal(empty.hasSkipped({ rows: [{ mine: false }], buried: "b1" }), true);
   assert.equal(empty.hasSkipped({ rows: [{ mine: true }], buried: "b1" }), false);
-  const hasGap = (screen) => show(empty.skip("b1").skip("b2"), screen).hasSkipped({ rows: [{ mine: true }] });
+  const hasGap = (screen) =>
+    empty
+      .skip("b1")
+      .skip("b2")
+      .reach(new Set(screen.split(" ")))
+      .hasSkipped({ rows: [{ mine: true }] });
   assert.deepEqual(["b2 b3", "b1 b2 b3"].map(hasGap), [true, false]);
 });
 

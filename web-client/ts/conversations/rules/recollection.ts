@@ -36,6 +36,8 @@ export type Note =
   | Sequence
   /** The row with this key stands where another post was shown. */
   | { readonly kind: "changed"; readonly key: string }
+  /** An invitation has shown this excerpt of its first post. */
+  | { readonly kind: "invitation"; readonly text: string }
   /** This post was marked as read without having had a row. */
   | { readonly kind: "skipped"; readonly hash: string };
 
@@ -46,8 +48,8 @@ export interface Tail {
   /** The others' uncertified posts that have a row. */
   readonly pending: readonly PostIdentity[];
   readonly preview: readonly PostIdentity[];
-  /** Whether the certified posts are loaded from this one to the last. */
-  readonly reaches: (hash: string) => boolean;
+  /** See `invertedOf`. */
+  readonly inverted: readonly PostIdentity[];
 }
 
 interface Loaded {
@@ -67,6 +69,7 @@ export interface Doubts {
 }
 
 const isSequence = (note: Note): note is Sequence => "posts" in note;
+const isInvitation = (note: Note) => note.kind === "invitation";
 const changed = (post: PostIdentity): Note => ({ kind: "changed", key: keyOf(post) });
 const idOf = (note: Note): string => JSON.stringify(note);
 const hashesOf = ({ posts }: Sequence): string[] => posts.map(({ hash }) => hash);
@@ -85,8 +88,7 @@ function compare(sequence: Sequence, posts: readonly PostIdentity[]): Note[] {
 }
 
 /** Returns what stays of a note once the pending rows have notes of their own. */
-function afterShowing(note: Note, { total, pending, reaches }: Tail): Note[] {
-  if (note.kind === "skipped") return reaches(note.hash) ? [] : [note];
+function afterShowing(note: Note, { total, pending }: Tail): Note[] {
   // Another tab may be ahead of this one.
   if (!isSequence(note) || note.start !== total) return [note];
   // A rest of pending posts would claim to be their author's very next ones.
@@ -137,10 +139,16 @@ export class Recollection {
     return this.notes.flatMap((note) => (note.kind === "changed" ? note.key : []));
   }
 
+  /** Whether `compareFirstPost` has something to compare. */
+  get awaitsFirstPost(): boolean {
+    return this.notes.some(isInvitation);
+  }
+
   /** Whether posts above the rows were never shown. */
   hasSkipped({ rows, buried }: Loaded): boolean {
+    if (this.notes.some((note) => note.kind === "skipped" && !rows.some(({ hash }) => hash === note.hash))) return true;
     // In an app that marks nothing as read, every old post is unread. Her own post shows that she has been there since.
-    return this.#hasSkipNote || (buried !== undefined && !rows.some(({ mine }) => mine));
+    return buried !== undefined && !rows.some(({ mine }) => mine);
   }
 
   doubtsAbout(loaded: Loaded): Doubts {
@@ -166,6 +174,7 @@ export class Recollection {
   show(tail: Tail): Recollection {
     return new Recollection([
       ...this.notes.flatMap((note) => afterShowing(note, tail)),
+      ...tail.inverted.map(changed),
       ...sequencesOf("pending", tail.total, tail.pending),
       ...sequencesOf("preview", tail.total, tail.preview),
     ]);
@@ -173,7 +182,25 @@ export class Recollection {
 
   /** Notes the oldest post that is marked as read without a row. Whoever loads an earlier such post also loads this one. */
   skip(hash: string): Recollection {
-    return this.#hasSkipNote ? this : new Recollection([...this.notes, { kind: "skipped", hash }]);
+    if (this.notes.some(({ kind }) => kind === "skipped")) return this;
+    return new Recollection([...this.notes, { kind: "skipped", hash }]);
+  }
+
+  /** She has asked for the rows with these hashes, or has read them. It is not enough that some tab has them loaded. */
+  reach(hashes: ReadonlySet<string>): Recollection {
+    return new Recollection(this.notes.filter((note) => note.kind !== "skipped" || !hashes.has(note.hash)));
+  }
+
+  /** Notes the excerpt that an invitation shows. Two are enough, because no post can match both. */
+  showInvitation(text: string): Recollection {
+    if (this.notes.filter(isInvitation).length >= 2) return this;
+    return new Recollection([...this.notes, { kind: "invitation", text }]);
+  }
+
+  /** Compares an invitation's excerpt with that of the others' first post. */
+  compareFirstPost(post: PostIdentity, text: string): Recollection {
+    const rest = this.notes.filter((note) => !isInvitation(note) || note.text !== text);
+    return new Recollection(rest.map((note) => (isInvitation(note) ? changed(post) : note)));
   }
 
   /** Forgets what a post of hers has admitted, so that only that one is marked. */
@@ -181,7 +208,9 @@ export class Recollection {
     const absent = new Set(admitted.absent);
     const isAdmitted = (note: Note): boolean => {
       if (isSequence(note)) return hashesOf(note).some((hash) => absent.has(hash));
-      return note.kind === "changed" ? admitted.changed.includes(note.key) : admitted.hasSkipped;
+      return note.kind === "changed"
+        ? admitted.changed.includes(note.key)
+        : note.kind === "skipped" && admitted.hasSkipped;
     };
     return new Recollection(this.notes.filter((note) => !isAdmitted(note)));
   }
@@ -196,10 +225,6 @@ export class Recollection {
   /** Whether this value is worth a write in place of the stored one. */
   differsFrom(stored: Recollection): boolean {
     return this.#outline() !== stored.#outline();
-  }
-
-  get #hasSkipNote(): boolean {
-    return this.notes.some(({ kind }) => kind === "skipped");
   }
 
   #outline(): string {

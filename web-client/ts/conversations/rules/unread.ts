@@ -22,12 +22,15 @@ export interface ReadMarks<Delivery extends Arrival> {
   readonly seen: ReadonlySet<string>;
 }
 
+const heldOf = (members: readonly MemberFacts[]): AgentAddress[] =>
+  members.flatMap(({ agent, device }) => (device === "unaccepted" ? [agent] : []));
+
 /** The posts of a device that waits to be accepted have no row, so nobody can read them. */
 export function readable<Post extends Pick<Arrival, "author">>(
   posts: readonly Post[],
   members: readonly MemberFacts[],
 ): readonly Post[] {
-  const held = members.flatMap(({ agent, device }) => (device === "unaccepted" ? [agent] : []));
+  const held = heldOf(members);
   return held.length === 0 ? posts : posts.filter(({ author }) => !held.includes(author));
 }
 
@@ -52,12 +55,14 @@ interface Loaded<Delivery> {
   readonly deliveries: readonly Delivery[];
 }
 
-/** Returns the hash of the first unread post above the loaded `entries`. */
+/** Returns the hash of the first post above the loaded `entries` that is unread, or that nobody can read yet. */
 export function buriedOf(
   unread: ReadonlySet<string>,
+  members: readonly MemberFacts[],
   { entries, hasNewer, deliveries }: Omit<Loaded<Arrival>, "rows"> & { readonly entries: readonly Arrival[] },
 ): string | undefined {
-  const first = deliveries.find(({ hash }) => unread.has(hash))?.hash;
+  const held = heldOf(members);
+  const first = deliveries.find(({ author, hash }) => unread.has(hash) || held.includes(author))?.hash;
   if (first === undefined || entries.findLast(({ hash }) => hash === first)) return undefined;
   if (!hasNewer) return first;
   // A delivery has no position, so only a later one among the entries shows that it is above them.

@@ -61,12 +61,15 @@ function chat(endpoint) {
 
   // The view has the stored posts and the new ones, in every tab.
   const talk = conversation(endpoint, `agent:${to}`);
+  // Nobody reads a hidden tab.
+  const markRead = () => document.hidden || talk.markRead().catch(showPassing);
+  document.onvisibilitychange = markRead;
   talk.subscribe(({ rows, hasOlder, changedRows, error }) => {
     show(rows);
     element("changed").hidden = changedRows.length === 0;
     element("older").hidden = !hasOlder;
     showPassing(error);
-    talk.markRead().catch(showPassing);
+    markRead();
   });
 
   // A post says which rows its author had read when she began to type, so nobody can slip another in before a "yes".
