@@ -342,12 +342,18 @@ for (const first of [OFFER, LOWER_OFFER])
     assert.deepEqual(await ann.outcome(), first === OFFER ? GREEN : marked("other-posts"));
   });
 
-test("a yes is marked if two liars announce their offers in one order, and have them certified in the other", async (t) => {
+const below = ({ hash }, text) => withContext(text, { at: Date.now(), after: hash });
+
+async function meetTwoLiars(t) {
   const { group, ben, ann, others } = await meet(t, "cem");
   const hello = await others[0].row("Hello", "certified");
   await others[0].close();
   const cem = await Liar.open(t, placeOf(others[0].name));
-  const below = ({ hash }, text) => withContext(text, { at: Date.now(), after: hash });
+  return { group, ben, cem, ann, hello };
+}
+
+test("a yes is marked if two liars announce their offers in one order, and have them certified in the other", async (t) => {
+  const { group, ben, cem, ann, hello } = await meetTwoLiars(t);
   const better = await cem.prepare(group, below(hello, OFFER));
   const lower = await ben.announce(group, [below(better, LOWER_OFFER)]);
   await cem.announce(group, [better]);
@@ -357,5 +363,21 @@ test("a yes is marked if two liars announce their offers in one order, and have 
   await cem.certify(group, [better]);
   await until("his proposal", () => ann.endpoint.state.posts.some(({ stage }) => stage !== "sent"));
   await ben.certify(group, lower);
+  assert.deepEqual(await ann.outcome(), marked("other-posts"));
+});
+
+test("a yes is marked if one liar has put a post above the other's question since her last visit", async (t) => {
+  const { group, ben, cem, ann, hello } = await meetTwoLiars(t);
+  const lower = await cem.prepare(group, below(hello, LOWER_OFFER));
+  const question = await ben.announce(group, [below(lower, QUESTION)]);
+  await ann.read(QUESTION, "sent");
+  ann.unsubscribe();
+  await cem.certify(group, [lower]);
+  await until("his proposal", () => ann.endpoint.state.posts.some(({ stage }) => stage !== "sent"));
+  await ben.certify(group, question);
+  await until("both to be certified", () => ann.endpoint.state.posts.length === 0);
+  await ann.reopen();
+  await ann.read(QUESTION, "certified");
+  await ann.view.send(YES);
   assert.deepEqual(await ann.outcome(), marked("other-posts"));
 });

@@ -10,6 +10,7 @@ import { only } from "./changes.js";
 import type { LoadedConversation } from "./loader.js";
 import { type Note, Recollection, type Tail } from "./rules/recollection.js";
 import { invertedOf } from "./rules/shown.js";
+import type { Row } from "./rules/types.js";
 import type { Services } from "./services.js";
 
 const WRITE_DELAY_MS = 1_000;
@@ -17,7 +18,7 @@ const WRITE_DELAY_MS = 1_000;
 /** How many posts outside the view's window one call reads. */
 const POSTS_PER_READ = 32;
 
-function tailOf({ rows, total, preview }: LoadedConversation, own: AgentAddress): Tail {
+function tailOf({ rows, total, preview }: LoadedConversation, own: AgentAddress): Tail & { pending: Row[] } {
   const previewed = new Set(preview.map(({ hash }) => hash));
   const theirs = rows.filter(({ entry, author }) => entry === undefined && author !== own);
   const pending = theirs.filter(({ hash }) => !previewed.has(hash));
@@ -62,7 +63,8 @@ export class RecollectionStore {
       if (start === this.#current.start) this.#current = this.#current.pass(certified);
     }
     if (this.#current.awaitsFirstPost) await this.#compareFirstPost(loaded);
-    this.#current = this.#current.show(tailOf(loaded, this.#services.endpoint.address));
+    const tail = tailOf(loaded, this.#services.endpoint.address);
+    this.#current = this.#current.show(tail).compareMarks(loaded.rows, tail.pending);
     this.#schedule();
   }
 

@@ -21,6 +21,8 @@ const POSITIONS_PER_WRITE = 64;
 
 type PostIdentity = Pick<Post, "author" | "postId" | "hash">;
 
+type MarkedRow = PostIdentity & Pick<Row, "marks" | "entry">;
+
 /** Uncertified posts of one author, in the order of their rows. */
 interface Sequence {
   /** `pending` posts must be his very next ones. A `preview` can leave out posts, so others may come before and between them. */
@@ -36,6 +38,8 @@ export type Note =
   | Sequence
   /** The row with this key stands where another post was shown. */
   | { readonly kind: "changed"; readonly key: string }
+  /** This uncertified post was marked as following one that had no row. If it loses that mark, a post has been put above it. */
+  | { readonly kind: "dangling"; readonly hash: string }
   /** An invitation has shown this excerpt of its first post. */
   | { readonly kind: "invitation"; readonly text: string }
   /** This post was marked as read without having had a row. */
@@ -177,6 +181,23 @@ export class Recollection {
       ...tail.inverted.map(changed),
       ...sequencesOf("pending", tail.total, tail.pending),
       ...sequencesOf("preview", tail.total, tail.preview),
+    ]);
+  }
+
+  /** Notes the `pending` rows that follow a missing post, and compares those that did. No author's own order need have changed. */
+  compareMarks(rows: readonly MarkedRow[], pending: readonly MarkedRow[]): Recollection {
+    const kept = this.notes.flatMap((note): Note[] => {
+      const row = note.kind === "dangling" && rows.findLast(({ hash }) => hash === note.hash);
+      if (!row) return [note];
+      if (row.marks.every(({ kind }) => kind === "unchecked")) return [changed(row)];
+      return row.entry === undefined ? [note] : [];
+    });
+    // One is enough: a file is green only if each of them loses its mark.
+    const dangling = pending.findLast(({ marks }) => marks.some(({ kind }) => kind === "missing"));
+    if (dangling === undefined) return new Recollection(kept);
+    return new Recollection([
+      ...kept.filter(({ kind }) => kind !== "dangling"),
+      { kind: "dangling", hash: dangling.hash },
     ]);
   }
 
