@@ -81,7 +81,9 @@ describe("a post in the demo", () => {
     await buyer.talkTo("liar");
     await buyer.holds(["Hello", "I offer 3 million", "Do you accept?"]);
     const warning = buyer.page.getByText("Posts above have changed");
-    const wasWarned = await warning.isVisible();
+    const changed = buyer.page.locator(".conclave-post", { hasText: "Another post stood here before" });
+    await warning.waitFor();
+    assert.deepEqual(await changed.locator(".conclave-post-text").allTextContents(), ["I offer 3 million"]);
     await buyer.say("Yes");
     await buyer.say("I meant the first offer");
     await certified(5);
@@ -90,7 +92,7 @@ describe("a post in the demo", () => {
       messages.slice(3).map(({ marks }) => marks[0]?.kind),
       ["other-posts", undefined],
     );
-    assert.deepEqual([wasWarned, await warning.isVisible()], [true, false]);
+    assert.deepEqual([await warning.count(), await changed.count()], [0, 0]);
     await buyer.page.locator(".conclave-alert", { hasText: "You wrote this after seeing other posts" }).waitFor();
   });
 
