@@ -84,9 +84,12 @@ function Conversation(props: ConversationProps): ReactNode {
   const connection = useConnection();
   const view = useConversation(address);
   const progress = useReadProgress(view);
-  const facts = { view, connection, warnings: useWarnings(address), isEndedByApp: isEnded };
+  const { scroller, isLoadingUnread } = progress;
+  const facts = { view, connection, warnings: useWarnings(address), isEndedByApp: isEnded, isLoadingUnread };
   const others = partiesOf(view.members.filter((one) => endpoint && !isOwn(one, endpoint)));
-  const keepFocus = (): void => progress.scroller?.focus();
+  const keepFocus = (): void => scroller?.focus();
+  // A loaded post counts as shown, so a notice must not load a page out of her sight.
+  const loadOlder = (): Promise<void> => view.loadOlder().then(() => scroller?.goTo(0));
   const exporting = useExport(view, show);
   const blocking = useTask(show);
   const send = useStableCallback(view.send);
@@ -124,7 +127,7 @@ function Conversation(props: ConversationProps): ReactNode {
         renderAfter={renderAfter}
         show={show}
       />
-      <Notices notices={noticesOf(facts)} actions={view} onChoose={keepFocus} show={show} />
+      <Notices notices={noticesOf(facts)} actions={{ ...view, loadOlder }} onChoose={keepFocus} show={show} />
       {props.footer}
       {own !== undefined && view.error?.code !== "invalid-address" && (
         <Composer

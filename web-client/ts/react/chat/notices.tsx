@@ -87,6 +87,8 @@ function choicesOf(notice: Notice, actions: ConversationActions, retry: () => vo
       return [[words.unblock, actions.accept]];
     case "full":
       return [[words.allow, actions.accept]];
+    case "buried":
+      return [[words.showBuried, actions.loadOlder]];
     case "newer":
       return [[words.showNewest, () => actions.openAt()]];
     default:

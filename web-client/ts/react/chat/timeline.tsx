@@ -70,7 +70,7 @@ export function Timeline({ own, view, progress, renderDetails, renderAfter, show
         className="conclave-scroller"
         role="log"
         tabIndex={0}
-        aria-busy={isLoading}
+        aria-busy={isLoading || progress.isLoadingUnread}
         aria-label={words.posts}
         aria-description={words.postsKeys}
       >

@@ -14,6 +14,8 @@ export interface ReadProgressState {
   /** The `ref` of the element that scrolls. Its one child has the posts. */
   readonly ref: (element: HTMLElement | null) => void;
   readonly scroller: Scroller | undefined;
+  /** Whether older pages with unread posts are still being loaded. */
+  readonly isLoadingUnread: boolean;
   /** The `shown` of a post that she begins now; `undefined` while the conversation or its unread pages load. */
   readonly getSeen: () => readonly Row[] | undefined;
   /** How many posts of others lie below what the person has seen. */
@@ -79,5 +81,5 @@ export function useReadProgress(view: ConversationSnapshot & ConversationActions
   });
   // At the end, only the page around the chat hides posts, and no button of ours would show them.
   const unseen = scroller?.isFollowing ? 0 : progress.unseenIn(rows);
-  return { ref, scroller, getSeen, unseen, firstNew: progress.firstNew, onAnswer };
+  return { ref, scroller, isLoadingUnread, getSeen, unseen, firstNew: progress.firstNew, onAnswer };
 }

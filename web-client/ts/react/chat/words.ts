@@ -190,6 +190,10 @@ export interface ChatWords {
   readonly showNewest: string;
   /** Uncertified posts that the chat had shown were replaced or reordered. It stays until the person's next post. */
   readonly contradicted: string;
+  /** Older pages have posts that she was never shown, and the chat does not load them by itself. */
+  readonly buried: string;
+  /** The button that loads one such page, and scrolls to it. */
+  readonly showBuried: string;
   /** Warns before she writes below a `gap`. */
   readonly belowGap: string;
 }
@@ -343,5 +347,7 @@ export const CHAT_WORDS: ChatWords = {
   showNewest: "Show the newest",
   contradicted:
     "Posts above have changed since they were shown. Read them again. Your next post will be marked, because it may answer the earlier ones.",
+  buried: "There are older posts that you have not seen. If you write now, your post will be marked.",
+  showBuried: "Show more",
   belowGap: "Some posts above are not shown yet. If you write before they are, your post will be marked.",
 };

@@ -10,12 +10,13 @@ const ann = (fields) => ({ agent: "agent:u-ann", user: "user:ann", device: "ok",
 const AWAITED = { members: [ann({ isAwaited: true })] };
 const ELSEWHERE = { error: new ConclaveError("not-a-member", "elsewhere") };
 
-function factsOf({ status = "online", failure, warnings, isEndedByApp = false, ...view }) {
+function factsOf({ status = "online", failure, warnings, isEndedByApp = false, isLoadingUnread = false, ...view }) {
   return {
     view: { ...LOADING, isLoading: false, members: [ann()], ...view },
     warnings: { changedKeys: [], fullMembers: [], isPaused: false, ...warnings },
     connection: { status, error: failure },
     isEndedByApp,
+    isLoadingUnread,
   };
 }
 
@@ -62,6 +63,20 @@ test("a person who can write is warned of a gap, and of posts that have changed"
     [{ rows }, "belowGap", "open"],
     [{ ...AWAITED, changedRows: ["a key"] }, "contradicted awaited", "open"],
     [{ rows, changedRows: ["a key"], isBlocked: true }, "blocked", "closed"],
+  ]);
+});
+
+const BURIED = { rows: [{ followsGap: true }], hasOlder: true };
+
+test("while the chat loads its unread pages, it neither warns of them nor takes a post", () => {
+  assertStates([[{ ...BURIED, isLoadingUnread: true }, "", "early"]]);
+});
+
+test("unread posts that only the person can load are not shown as a wait", () => {
+  assertStates([
+    [BURIED, "buried", "open"],
+    [{ ...BURIED, rows: [{ followsGap: false }, { followsGap: true }] }, "belowGap", "open"],
+    [{ ...BURIED, members: [ann({ device: "unaccepted" })] }, "newDevice belowGap", "open"],
   ]);
 });
 

@@ -40,6 +40,8 @@ export interface ChatFacts {
     readonly error: Error | undefined;
   };
   readonly isEndedByApp: boolean;
+  /** Whether the chat is still loading the older pages that have unread posts. */
+  readonly isLoadingUnread: boolean;
 }
 
 /** Each `kind` but `error` is also the key of the notice's words. */
@@ -55,6 +57,7 @@ export type Notice =
         | "full"
         | "newer"
         | "contradicted"
+        | "buried"
         | "belowGap"
         | "opening"
         | "offline"
@@ -105,8 +108,12 @@ function questions({ invitation, isBlocked, isFull }: ConversationSnapshot): Not
 /** Why her next post would get a mark. She must learn that before she writes. */
 function markWarnings(facts: ChatFacts): Notice[] {
   if (writingOf(facts) !== "open") return [];
-  if (facts.view.changedRows.length > 0) return [{ kind: "contradicted" }];
-  return facts.view.rows.some(({ followsGap }) => followsGap) ? [{ kind: "belowGap" }] : [];
+  const { rows, changedRows, hasOlder, members } = facts.view;
+  if (changedRows.length > 0) return [{ kind: "contradicted" }];
+  // No older page closes the gap that a new device's hidden posts leave.
+  const hasHidden = members.some(({ device }) => device === "unaccepted");
+  if (hasOlder && rows[0]?.followsGap && !hasHidden) return [{ kind: "buried" }];
+  return rows.some(({ followsGap }) => followsGap) ? [{ kind: "belowGap" }] : [];
 }
 
 /** Returns the notices of a chat, the most urgent first. */
@@ -142,7 +149,7 @@ export function offersBlock(facts: ChatFacts): boolean {
 
 /**
  * - `open`: the person can write and send.
- * - `early`: she can write, but a post could not be stored yet, and a reload would lose it.
+ * - `early`: she can write, but not send yet. A reload would lose her post, or it would be marked for rows that still load.
  * - `closed`: no post can be sent, or it would follow rows that she has not seen.
  */
 export type Writing = "open" | "early" | "closed";
@@ -151,5 +158,5 @@ export function writingOf(facts: ChatFacts): Writing {
   const { view, connection } = facts;
   const isUnusable = connection.status === "failed" || (view.error !== undefined && !view.error.retryable);
   if (isUnusable || finalNotice(facts) !== undefined || view.isBlocked || view.hasNewer) return "closed";
-  return view.isLoading || connection.status === "opening" ? "early" : "open";
+  return view.isLoading || facts.isLoadingUnread || connection.status === "opening" ? "early" : "open";
 }
