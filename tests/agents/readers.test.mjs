@@ -26,7 +26,7 @@ const offerOf = (price, sentences = 3) =>
   `${"On the terms that we have discussed. ".repeat(sentences)}I offer ${price}`;
 
 const folder = temporaryFolder();
-let deployment, ann, ben, model, postsView, postItem;
+let deployment, ann, ben, model, postsView, postItem, warningOf;
 
 /** Imports a page's module, which names the client by its package. */
 async function importBundled(file) {
@@ -62,7 +62,7 @@ before(async (t) => {
   const window = new Window();
   Object.assign(globalThis, { window, document: window.document, innerWidth: 0, innerHeight: 0 });
   ({ postsView } = await importBundled("www/verify/posts.ts"));
-  ({ postItem } = await importBundled("apps/cli/init/templates/plain/src/post.js"));
+  ({ postItem, warningOf } = await importBundled("apps/cli/init/templates/plain/src/post.js"));
 });
 after(async () => {
   await model?.client.close();
@@ -285,6 +285,17 @@ test("the chat draws a line in place of a hidden post, and warns before she writ
     (page) => page.querySelector("[data-kind=belowGap]") && page,
   );
   assert.match(chat.querySelector(".conclave-gap + .conclave-post").textContent, /Who is there/);
+});
+
+test("the plain starter points out a changed row, and says at its field why a post would be marked", async () => {
+  const view = await conversation(ann, ben.address).load();
+  const [row] = view.rows;
+  assert.equal(warningOf(view), "");
+  assert.match(postItem(row, true).textContent, /Another post stood here/);
+  assert.match(warningOf({ ...view, changedRows: [row.key] }), /have changed/);
+  const rows = [{ ...row, followsGap: true }];
+  assert.match(warningOf({ ...view, rows, hasOlder: true }), /Show older posts/);
+  assert.match(warningOf({ ...view, rows, hasOlder: false }), /Wait/);
 });
 
 // This ends the conversation.

@@ -2,7 +2,7 @@
 
 import { Endpoint, textBlocks } from "@conclave/client";
 import { conversation } from "@conclave/client/app";
-import { postItem } from "./post.js";
+import { postItem, warningOf } from "./post.js";
 
 const { name, to } = Object.fromEntries(new URLSearchParams(location.search));
 const element = (id) => document.getElementById(id);
@@ -64,11 +64,9 @@ function chat(endpoint) {
   // Nobody reads a hidden tab.
   const markRead = () => document.hidden || talk.markRead().catch(showPassing);
   document.onvisibilitychange = markRead;
-  talk.subscribe(({ rows, hasOlder, changedRows, error }) => {
-    show(rows);
-    element("changed").hidden = changedRows.length === 0;
-    element("older").hidden = !hasOlder;
-    showPassing(error);
+  talk.subscribe((snapshot) => {
+    show(snapshot);
+    showPassing(snapshot.error);
     markRead();
   });
 
@@ -94,12 +92,19 @@ function chat(endpoint) {
   element("chat").hidden = false;
 }
 
-function show(rows) {
-  element("posts").replaceChildren(...rows.map(postItem));
+function show(snapshot) {
+  const { rows, hasOlder, changedRows } = snapshot;
+  element("posts").replaceChildren(...rows.map((row) => postItem(row, changedRows.includes(row.key))));
+  element("older").hidden = !hasOlder;
+  readOut("warning", warningOf(snapshot));
   // The browser lays out this hidden element too, so it gets only the start of a long text.
   const [start, more] = textBlocks(rows.findLast(({ mine }) => !mine)?.text ?? "");
-  const newest = more ? `${start}…` : start;
-  if (element("newest").textContent !== newest) element("newest").textContent = newest;
+  readOut("newest", more ? `${start}…` : start);
+}
+
+/** A screen reader would repeat a text that is set again. */
+function readOut(id, text) {
+  if (element(id).textContent !== text) element(id).textContent = text;
 }
 
 async function save(talk) {

@@ -40,7 +40,7 @@ function quote(quotation) {
 }
 
 /** Until a post is certified, a dishonest author can still change it. Show it, but never act on it. */
-export function postItem(row) {
+export function postItem(row, isChanged) {
   const { author, mine, receivedAt, at, status, entry } = row;
   // `receivedAt` is the server's time. `at` is whatever date the sender gave.
   const time = receivedAt ? timeText(receivedAt) : at && `${timeText(at)}${mine ? "" : ", by the sender's word"}`;
@@ -48,12 +48,20 @@ export function postItem(row) {
   return make(
     "li",
     `${mine ? "mine" : "theirs"} ${status}`,
-    row.followsGap &&
-      make("mark", "", "Some posts above are not shown yet. If you write before they are, your post will be marked."),
+    row.followsGap && make("mark", "", "Some posts above this one are not shown."),
     row.quotation && quote(row.quotation),
     ...row.parts.map(part),
     ...row.marks.map(({ kind }) => make("mark", kind, MARKS[kind])),
+    isChanged && make("mark", "changed", "Another post stood here before. Read this one again."),
     row.isRetired && make("mark", "retired", "This came from a retired or suspended device."),
     make("small", "", [nameOf(author), time, entry && `#${entry.position + 1}`, state].filter(Boolean).join(" · ")),
   );
+}
+
+/** Why her next post would get a mark. This stands at the message field, because the row may be far above it. */
+export function warningOf({ rows, hasOlder, changedRows }) {
+  if (changedRows.length > 0) return "Posts above have changed. Read them again. Your next post will be marked.";
+  if (!rows.some(({ followsGap }) => followsGap)) return "";
+  const advice = hasOlder && rows[0].followsGap ? "Press “Show older posts” at the top" : "Wait for them";
+  return `Some posts above are not shown. ${advice} before you write, or your post will be marked.`;
 }
