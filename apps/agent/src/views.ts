@@ -48,7 +48,7 @@ export function contentView(content: Content, hash?: string): ContentView {
 }
 
 const MARK_TEXTS: Readonly<Record<PostMark["kind"], string>> = {
-  "other-posts": "Its author says that it was shown other messages than those above.",
+  "other-posts": "Its author says that it was shown other messages than those above, or only some of them.",
   missing: "Its author says that it was shown a message that is not here. Those above may differ too.",
   overtaking: "Its author says that it had seen a message that stands below.",
   "stray-reply": "It answers a message that is not above it.",

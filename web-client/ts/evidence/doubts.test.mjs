@@ -68,6 +68,11 @@ test("the headline names a replaced offer, also if the liar withholds his confir
   assert.match(headline, /none follows.*shown other messages.*retired.*written without seeing/);
 });
 
+test("a reply with `otherPosts` may only have skipped older posts, and the report claims no more", () => {
+  const { headline, messages } = report([OFFER, ["ann", "Yes", { after: hash(1), otherPosts: true }]]);
+  for (const text of [headline, messages[1].marks[0].text]) assert.match(text, /shown other messages.* or only some/);
+});
+
 for (const [name, noise] of Object.entries({
   "look-alike letters": [...CYRILLIC, { after: hash(1) }],
   crossings: OFFER,

@@ -15,7 +15,7 @@ const DOUBT_TEXTS: Readonly<Record<Doubt, string | ((result: VerifiedExport) => 
   // Something may have been said that she cannot read here.
   unsigned: "not every member signed to the end",
   "open-end": openEndText,
-  "other-posts": "an author says that it was shown other messages",
+  "other-posts": "an author says that it was shown other messages or only some of these",
   missing: "a reply may follow a message that is not above it",
   overtaking: "a reply may follow a message that is not above it",
   "stray-reply": "a reply may follow a message that is not above it",

@@ -61,7 +61,7 @@ const DISGUISE_TEXTS: Readonly<Record<Disguise, string>> = {
 function markText(mark: PostMark, author: string, number: number): string {
   switch (mark.kind) {
     case "other-posts":
-      return `${author} was shown other messages than those before it in this file. That is ${author}'s own word.`;
+      return `${author} was shown other messages than those before it in this file, or only some of them. That is ${author}'s own word.`;
     case "missing":
       return `${author} says that it followed a message which is not before it in this file. The ones before it may also differ from what ${author} was shown.`;
     case "crossed": {

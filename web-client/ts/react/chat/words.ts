@@ -227,7 +227,7 @@ function markText(mark: PostMark, isOwn: boolean): string {
     number === undefined ? otherwise : `#${number}`;
   switch (mark.kind) {
     case "other-posts":
-      return `${wrote} after seeing other posts than those above. It may not be an answer to them.`;
+      return `${wrote} after seeing other posts than those above, or only some of them. It may not be an answer to them.`;
     case "missing":
       return `${wrote} after seeing a post that is not here. It may not be an answer to those above.`;
     case "crossed":

@@ -4,7 +4,8 @@ import { textBlocks } from "@conclave/client";
 
 /** What an author had seen is only that author's word. */
 const MARKS = {
-  "other-posts": "By its author's word, this answers other posts than those above.",
+  "other-posts":
+    "By its author's word, this was written after seeing other posts than those above, or only some of them.",
   missing: "By its author's word, this follows a post that is not here.",
   crossed: "By its author's word, this was written without seeing all posts above.",
   overtaking: "By its author's word, this was written after a post that stands below.",
