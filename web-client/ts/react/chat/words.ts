@@ -348,6 +348,6 @@ export const CHAT_WORDS: ChatWords = {
   contradicted:
     "Posts above have changed since they were shown. Read them again. Your next post will be marked, because it may answer the earlier ones.",
   buried: "There are older posts that you have not seen. If you write now, your post will be marked.",
-  showBuried: "Show more",
+  showBuried: "Go to them",
   belowGap: "Some posts above are not shown yet. If you write before they are, your post will be marked.",
 };
