@@ -4,7 +4,8 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { conversation, conversations } from "../../target/client-package/dist/app.js";
 import { Endpoint } from "../../target/client-package/dist/node.js";
-import { Deployment } from "../support/deployment.mjs";
+import { Deployment, temporaryFolder } from "../support/deployment.mjs";
+import { Liar } from "../support/liar.mjs";
 import { until } from "../support/until.mjs";
 
 const PAGE = 4;
@@ -12,6 +13,8 @@ const PAGE = 4;
 let deployment;
 before(async () => (deployment = await Deployment.start({ shards: 1 })));
 after(() => deployment?.stop());
+const folder = temporaryFolder();
+after(() => folder.remove());
 
 /** `reads` has each page that the endpoint has read of a history: its address, and the positions in it. */
 async function open(t, name) {
@@ -39,6 +42,18 @@ async function fill(author, reader, count) {
   await Promise.all(numbers(0, count - 1).map((text) => author.send(reader.address, text)));
   const isComplete = ({ address, posts }) => address === author.address && posts === count;
   await until("all posts", async () => (await reader.conversations()).some(isComplete));
+}
+
+/** A `Liar` who keeps his word lets a test choose when each post is certified. */
+async function announce(author, reader, text) {
+  const [post] = await author.announce(reader.address, [text]);
+  await until("the notice", () => reader.state.posts.length > 0);
+  return post;
+}
+
+async function certify(author, reader, post) {
+  await author.certify(reader.address, [post]);
+  await until("the certificate", () => reader.state.posts.length === 0);
 }
 
 test("a view opens at a post, loads in both directions, and returns to its end with a send", async (t) => {
@@ -140,4 +155,66 @@ test("each post is acknowledged once, although a page marks its rows as read at 
   await until("the end of the marking", () => acknowledged.length >= posts && view.get().unread === 0);
   await Promise.all(marks);
   assert.equal(acknowledged.length, posts);
+});
+
+test("a view without a subscriber warns of nothing if posts are certified while it jumps to the end", async (t) => {
+  const gus = await open(t, "gus");
+  const hal = await Liar.open(t, { url: deployment.url, name: "hal", store: `${folder.path}/hal.db` });
+  const view = conversation(gus, "agent:hal");
+  await view.load();
+  await fill(hal.endpoint, gus, PAGE + 1);
+  const first = await announce(hal, gus, "first");
+  let second;
+  const { history } = gus;
+  gus.history = async (address, options) => {
+    const page = await history(address, options);
+    if (page.entries.length < PAGE) return page;
+    gus.history = history;
+    await certify(hal, gus, first);
+    second = await announce(hal, gus, "second");
+    return page;
+  };
+  await view.openAt();
+  const texts = textsIn(view.get());
+  await certify(hal, gus, second);
+  assert.deepEqual([texts.slice(-2), (await view.load()).changedRows], [["first", "second"], []]);
+});
+
+test("marking unread posts above her own post as read marks no further post of hers", async (t) => {
+  const ida = await open(t, "ida");
+  await fill(await open(t, "jon"), ida, PAGE + 1);
+  const view = conversation(ida, "agent:jon");
+  await view.load();
+  await view.send("first");
+  await view.markRead((await view.load()).rows);
+  await view.send("second");
+  const own = (await view.load()).rows.filter(({ mine }) => mine);
+  const admissions = own.map(({ content }) => content.at(-1).value.otherPosts);
+  assert.deepEqual(admissions, [true, undefined]);
+});
+
+test("`markRead` hurries the write of what was shown only for a post that is newly read", async (t) => {
+  const kim = await open(t, "kim");
+  const leo = await Liar.open(t, { url: deployment.url, name: "leo", store: `${folder.path}/leo.db` });
+  await fill(leo.endpoint, kim, 1);
+  await announce(leo, kim, "offer");
+  // The delayed write must not come between.
+  t.mock.method(kim.clock, "startTimer", () => () => undefined);
+  const view = conversation(kim, "agent:leo");
+  const { rows } = await view.load();
+  for (const announced of [0, 1]) {
+    await view.markRead(rows.slice(0, 1 + announced));
+    assert.equal((await kim.values.list("conversations/shown/")).length, announced);
+  }
+});
+
+test("her post ends a warning, also if that cannot be stored", async (t) => {
+  const mia = await open(t, "mia");
+  await fill(await open(t, "ned"), mia, PAGE + 1);
+  const view = conversation(mia, "agent:ned");
+  await view.markRead((await view.load()).rows);
+  const before = await view.load();
+  t.mock.method(mia.values, "update", () => Promise.reject(new Error("no room")));
+  await view.send("yes");
+  assert.deepEqual([before.rows[0].followsGap, view.get().rows[0].followsGap], [true, false]);
 });

@@ -121,8 +121,11 @@ export class ConversationLoader {
     const hasJumped = window.start > this.#total;
     this.#total = total;
     // One that is certified above the window by now would seem to be its author's next post.
-    if (hasJumped && !uncertified.every(isUncertifiedIn(endpoint.state, address)))
+    if (hasJumped && !uncertified.every(isUncertifiedIn(endpoint.state, address))) {
+      // Without a subscriber, no event has brought that post.
+      this.#pages.invalidate();
       return this.#read(source, "stay", rowsOf);
+    }
     const hasNewer = window.end < total;
     const members = await people.membersOf(address);
     const all = inOrder(entries, hasNewer ? [] : uncertified);

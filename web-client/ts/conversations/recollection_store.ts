@@ -140,6 +140,8 @@ export class RecollectionStore {
         return notes.length > 0 ? notes : undefined;
       });
       this.#takeStored(written, wanted);
+      // Another tab's `forget` can overtake this write.
+      if (written && (await this.#isForgotten())) await endpoint.values.delete(recollectionKey(this.#address));
     } finally {
       this.#isWriting = false;
     }

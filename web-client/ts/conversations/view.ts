@@ -123,16 +123,15 @@ export class View implements ConversationView {
     if (this.#loaded.source !== (await this.#services.sources.complete())) await this.#live.load();
     const loaded = this.#loaded;
     const { see, acknowledge } = marksFor(read, loaded);
-    const { unread, endpoint } = this.#services;
+    const { unread } = this.#services;
     const { buried } = loaded;
     if (!loaded.hasNewer) this.#recollection.reach(read);
     // First, because the acknowledgment deletes the only other trace of that post.
-    if (buried !== undefined) await this.#recollection.save((current) => current.skip(buried));
-    const marking = Promise.all([unread.see(this.address, see), unread.acknowledge(this.address, acknowledge)]);
+    if (buried !== undefined && this.#recollection.current.hasSkipped(loaded))
+      await this.#recollection.save((current) => current.skip(buried));
+    const marking = Promise.all([this.#see(see), unread.acknowledge(this.address, acknowledge)]);
     // The rows of an earlier call look read before they are stored, so this one has left them out.
     await Promise.all(this.#markings.add(marking)).finally(() => this.#markings.delete(marking));
-    const announced = loaded.rows.filter(({ entry, mine }) => entry === undefined && !mine);
-    if (announced.some(isUncertifiedIn(endpoint.state, this.address))) await this.#recollection.save();
   }
 
   async loadOlder(): Promise<void> {
@@ -192,6 +191,15 @@ export class View implements ConversationView {
     await endpoint.block(agent);
   }
 
+  /** She may close the page as soon as she has read a post, so its note does not wait for the delayed write. */
+  async #see(hashes: readonly string[]): Promise<void> {
+    const { unread, endpoint } = this.#services;
+    if (hashes.length === 0) return;
+    await unread.see(this.address, hashes);
+    const isUncertified = isUncertifiedIn(endpoint.state, this.address);
+    if (hashes.some((hash) => isUncertified({ hash }))) await this.#recollection.save();
+  }
+
   async #findDoubts(): Promise<Doubts | undefined> {
     // She can answer early rows, which are compared with nothing.
     if (this.#loaded && this.#loaded.source !== (await this.#services.sources.complete())) await this.#live.load();
@@ -201,7 +209,7 @@ export class View implements ConversationView {
   async #onAdmitted(doubts: Doubts): Promise<void> {
     await this.#recollection
       .save((current) => current.answer(doubts))
-      .then(() => this.#live.load())
+      .finally(() => this.#live.load())
       .catch(this.#services.endpoint.log.onFailure("storing which posts were shown"));
   }
 
