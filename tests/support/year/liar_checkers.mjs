@@ -72,7 +72,7 @@ function* problemsOfReport(world, side) {
 /** No member chooses how two authors interleave, so each author's posts are compared by themselves. */
 function* problemsOfReply(world, topic, reply, above) {
   const name = nameOf(reply);
-  const { rows, hasUnreadAbove } = world.shownRows.get(name) ?? {};
+  const { rows, hasUnreadAbove, hasSeenChange } = world.shownRows.get(name) ?? {};
   // The liar and the shop's handler have no page.
   if (rows === undefined) return;
   const shown = withOlder(topic, rows);
@@ -80,7 +80,7 @@ function* problemsOfReply(world, topic, reply, above) {
   const continues = (posts, start) => others.every((one) => beginsWith(postsBy(one, posts), postsBy(one, start)));
   const isAsShown = continues(above, shown) && continues(shown, above);
   const kinds = reply.marks.map(({ kind }) => kind);
-  if ((!isAsShown || admitsChange(reply)) && kinds.length === 0) yield `does not mark "${name}"`;
+  if ((!isAsShown || hasSeenChange || admitsChange(reply)) && kinds.length === 0) yield `does not mark "${name}"`;
   if (admitsChange(reply) && (canChange(topic) || hasUnreadAbove)) return;
 
   // Below a gap, or on a page with only her own posts, she may not have seen the older ones.

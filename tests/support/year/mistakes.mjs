@@ -293,6 +293,13 @@ export const MISTAKES = {
     foundBy: "a reply's marks say whether it stands below what its author was shown",
     seed: 2,
   },
+  "a-reply-hides-a-changed-row": {
+    file: "web-client/ts/conversations/rules/shown.ts",
+    right: "changed.length > 0 || ",
+    wrong: "",
+    foundBy: "a reply's marks say whether it stands below what its author was shown",
+    seed: 6,
+  },
   "a-scan-leaves-a-first-row-unchecked": {
     file: "web-client/ts/conversations/view.ts",
     right: "loader.readJoinable(",

@@ -65,7 +65,7 @@ export class Page {
     const { time } = this.#world;
     if (!this.visits.has(view.address)) {
       this.#world.trace?.(`${this.label} opens the conversation with ${this.#world.labelOf(view.address)}`);
-      const visit = { view, side: this.engine.sideAt(address), shown: view.get() };
+      const visit = { view, side: this.engine.sideAt(address), shown: view.get(), announced: new Map() };
       this.visits.set(view.address, visit);
       visit.leave = view.subscribe((snapshot) => this.#show(visit, snapshot));
     }
@@ -80,6 +80,9 @@ export class Page {
     if (visit.side.phase !== "forgotten")
       for (const row of vanished(visit.shown, snapshot)) world.vanishedRows.push({ page: this, side: visit.side, row });
     visit.shown = snapshot;
+    // The first hash that each uncertified row has had.
+    for (const { key, hash, entry } of snapshot.rows)
+      if (entry === undefined && !visit.announced.has(key)) visit.announced.set(key, hash);
     this.#noteGlimpse(visit.side, snapshot.rows);
     const isWaiting = snapshot.members.some(({ isAwaited }) => isAwaited);
     visit.waitingSince = isWaiting ? (visit.waitingSince ?? world.time.now) : undefined;
@@ -97,7 +100,7 @@ export class Page {
 
   async write(address, { isLong = false } = {}) {
     const world = this.#world;
-    const { view, side } = this.open(address);
+    const { view, side, announced } = this.open(address);
     const name = `${this.label} to ${world.labelOf(side.address)} ${world.time.tick()}`;
     const content = [
       { type: "text", text: name },
@@ -108,7 +111,10 @@ export class Page {
     const older = side.history.slice(0, rows[0]?.entry?.position);
     const isUnread = ({ author, hash }) =>
       author !== this.#endpoint.address && world.readMarksOf(side).get(hash) !== "read";
-    world.shownRows.set(name, { rows, hasUnreadAbove: older.some(isUnread) });
+    const isReplaced = ({ key, hash }) => (announced.get(key) ?? hash) !== hash;
+    world.shownRows.set(name, { rows, hasUnreadAbove: older.some(isUnread), hasSeenChange: rows.some(isReplaced) });
+    // Only her first post after a change must be marked.
+    announced.clear();
     const facts = { side, isFirst: side.phase !== "stored" };
     const { value } = await this.#call(name, facts, () => view.send(content), facts.isFirst ? FIRST_POST_MS : 0);
     if (value !== undefined) world.posts.push({ name, side, hash: value.hash, at: world.time.now });
