@@ -73,7 +73,7 @@ export const MISTAKES = {
     right: "directory.stopStoring(user, devices);",
     wrong: "",
     foundBy: "an erased user stays erased",
-    seed: 2,
+    seed: 65,
   },
   "a-first-post-outlasts-the-erasure": {
     file: "web-client/ts/cloudflare/erasure.ts",
@@ -199,7 +199,7 @@ export const MISTAKES = {
     right: "const ended = new Set",
     wrong: "return; const ended = new Set",
     foundBy: "a sign-out leaves no post unsent",
-    seed: 2,
+    seed: 4,
   },
   "one-quota-fills-every-view": {
     file: "web-client/ts/conversations/view.ts",
@@ -263,7 +263,7 @@ export const MISTAKES = {
     right: ", ...overtaking(transcript, index, [...shown, ...later])",
     wrong: "",
     foundBy: "a reply's marks say whether it stands below what its author was shown",
-    seed: 1,
+    seed: 3,
   },
   "a-reply-may-cross": {
     file: "web-client/ts/rules/display/order.ts",
@@ -305,7 +305,7 @@ export const MISTAKES = {
     right: "loader.readJoinable(",
     wrong: "loader.read(",
     foundBy: "a reply's marks say whether it stands below what its author was shown",
-    seed: 20,
+    seed: 40,
   },
 };
 
