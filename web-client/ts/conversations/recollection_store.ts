@@ -9,7 +9,6 @@ import { recollectionKey } from "../rules/view_keys.js";
 import { only } from "./changes.js";
 import type { LoadedConversation } from "./loader.js";
 import { type Note, Recollection, type Tail } from "./rules/recollection.js";
-import { invertedOf } from "./rules/shown.js";
 import type { Row } from "./rules/types.js";
 import type { Services } from "./services.js";
 
@@ -18,15 +17,13 @@ const WRITE_DELAY_MS = 1_000;
 /** How many posts outside the view's window one call reads. */
 const POSTS_PER_READ = 32;
 
-function tailOf({ rows, total, preview }: LoadedConversation, own: AgentAddress): Tail & { pending: Row[] } {
+function tailOf({ rows, total, preview }: LoadedConversation, own: AgentAddress): Tail<Row> {
   const previewed = new Set(preview.map(({ hash }) => hash));
   const theirs = rows.filter(({ entry, author }) => entry === undefined && author !== own);
-  const pending = theirs.filter(({ hash }) => !previewed.has(hash));
   return {
     total,
-    pending,
+    pending: theirs.filter(({ hash }) => !previewed.has(hash)),
     preview: theirs.filter(({ hash }) => previewed.has(hash)),
-    inverted: invertedOf(pending),
   };
 }
 
@@ -64,7 +61,7 @@ export class RecollectionStore {
     }
     if (this.#current.awaitsFirstPost) await this.#compareFirstPost(loaded);
     const tail = tailOf(loaded, this.#services.endpoint.address);
-    this.#current = this.#current.show(tail).compareMarks(loaded.rows, tail.pending);
+    this.#current = this.#current.show(tail).compareInterleaving(loaded.rows, tail);
     this.#schedule();
   }
 

@@ -18,7 +18,7 @@ function show(before, screen) {
   const [certified, pending = [], preview = []] = screen.split("|").map(postsOf);
   let after = before;
   while (after.start < certified.length) after = after.pass(certified.slice(after.start, after.start + 3));
-  return after.show({ total: certified.length, pending, preview, inverted: [] });
+  return after.show({ total: certified.length, pending, preview });
 }
 
 /** Each screen is another visit. */

@@ -7,6 +7,7 @@
  * so every row counts, whether she has read it or not. Does no I/O. Start at `Recollection.show`.
  */
 import type { AgentAddress, Post } from "../../rules/types.js";
+import { danglingOf, hasInsertionAbove, misplacedOf } from "./interleaving.js";
 import { keyOf } from "./rows.js";
 import type { Row } from "./types.js";
 
@@ -20,8 +21,6 @@ const CHANGED_MAX = 32;
 const POSITIONS_PER_WRITE = 64;
 
 type PostIdentity = Pick<Post, "author" | "postId" | "hash">;
-
-type MarkedRow = PostIdentity & Pick<Row, "marks" | "entry">;
 
 /** Uncertified posts of one author, in the order of their rows. */
 interface Sequence {
@@ -38,22 +37,20 @@ export type Note =
   | Sequence
   /** The row with this key stands where another post was shown. */
   | { readonly kind: "changed"; readonly key: string }
-  /** This uncertified post was marked as following one that had no row. If it loses that mark, a post has been put above it. */
-  | { readonly kind: "dangling"; readonly hash: string }
+  /** This uncertified post may follow one that had no row when `total` posts were certified. */
+  | { readonly kind: "dangling"; readonly author: AgentAddress; readonly hash: string; readonly total: number }
   /** An invitation has shown this excerpt of its first post. */
   | { readonly kind: "invitation"; readonly text: string }
   /** This post was marked as read without having had a row. */
   | { readonly kind: "skipped"; readonly hash: string };
 
 /** The end of a conversation, as a view is about to show it. */
-export interface Tail {
+export interface Tail<P = PostIdentity> {
   /** How many posts are certified. */
   readonly total: number;
   /** The others' uncertified posts that have a row. */
-  readonly pending: readonly PostIdentity[];
-  readonly preview: readonly PostIdentity[];
-  /** See `invertedOf`. */
-  readonly inverted: readonly PostIdentity[];
+  readonly pending: readonly P[];
+  readonly preview: readonly P[];
 }
 
 interface Loaded {
@@ -178,27 +175,26 @@ export class Recollection {
   show(tail: Tail): Recollection {
     return new Recollection([
       ...this.notes.flatMap((note) => afterShowing(note, tail)),
-      ...tail.inverted.map(changed),
       ...sequencesOf("pending", tail.total, tail.pending),
       ...sequencesOf("preview", tail.total, tail.preview),
     ]);
   }
 
-  /** Notes the `pending` rows that follow a missing post, and compares those that did. No author's own order need have changed. */
-  compareMarks(rows: readonly MarkedRow[], pending: readonly MarkedRow[]): Recollection {
-    const kept = this.notes.flatMap((note): Note[] => {
-      const row = note.kind === "dangling" && rows.findLast(({ hash }) => hash === note.hash);
-      if (!row) return [note];
-      if (row.marks.every(({ kind }) => kind === "unchecked")) return [changed(row)];
-      return row.entry === undefined ? [note] : [];
+  /** Compares the order among authors, by the rules of `interleaving.ts`. */
+  compareInterleaving(rows: readonly Row[], { pending, total }: Tail<Row>): Recollection {
+    const dangling = danglingOf(rows, pending);
+    const notes = this.notes.flatMap((note): Note[] => {
+      if (note.kind !== "dangling") return [note];
+      const row = rows.findLast(({ hash }) => hash === note.hash);
+      if (row && hasInsertionAbove(row, rows, note.total)) return [changed(row)];
+      const isOutdated = row?.entry !== undefined || (dangling.get(note.author) ?? note.hash) !== note.hash;
+      return isOutdated ? [] : [note];
     });
-    // One is enough: a file is green only if each of them loses its mark.
-    const dangling = pending.findLast(({ marks }) => marks.some(({ kind }) => kind === "missing"));
-    if (dangling === undefined) return new Recollection(kept);
-    return new Recollection([
-      ...kept.filter(({ kind }) => kind !== "dangling"),
-      { kind: "dangling", hash: dangling.hash },
-    ]);
+    for (const [author, hash] of dangling) {
+      const isNoted = notes.some((note) => note.kind === "dangling" && note.hash === hash);
+      if (!isNoted) notes.push({ kind: "dangling", author, hash, total });
+    }
+    return new Recollection([...notes, ...misplacedOf(rows, pending).map(changed)]);
   }
 
   /** Notes the oldest post that is marked as read without a row. Whoever loads an earlier such post also loads this one. */

@@ -5,6 +5,7 @@ import { createHash } from "node:crypto";
 import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import * as fc from "fast-check";
+import { Recollection } from "./recollection.ts";
 import { RowCache } from "./row_cache.ts";
 import { needsEarlierPosts } from "./rows.ts";
 import { contextOfLater, contextOfShown, lacksAnchor } from "./shown.ts";
@@ -218,4 +219,42 @@ test("honest posts are never called a replacement, however they interleave and c
   };
   const turns = fc.array(fc.constantFrom(ANN, BEN, CEM));
   return fc.assert(fc.property(postsNamed("old"), postsNamed("new"), postsNamed("later"), turns, property), RUNS);
+});
+
+/** The rows that her view calls changed, after it has shown these pages in turn. It cannot read the posts before `start`. */
+function changedAfter(start, ...pages) {
+  const show = (before, [history, pending]) => {
+    const rows = rowsOf([...certified(history).slice(start), ...announced(pending)], { start });
+    return before.compareInterleaving(rows, { pending: rows.slice(history.length - start), total: history.length });
+  };
+  return pages.reduce(show, new Recollection()).changed;
+}
+
+/** A post whose context fits below these posts, and counts the last `depth` as announced. */
+function postBelow(above, author, depth) {
+  const settled = Math.max(above.length - depth, 0);
+  const rows = rowsOf([...certified(above.slice(0, settled)), ...announced(above.slice(settled))]);
+  return post(author, `post ${above.length}`, contextOfShown(rows, author));
+}
+
+test("if two liars show their posts in another order than their green file has, her view notices", () => {
+  const liar = fc.constantFrom(BEN, CEM);
+  const property = (old, plans, turns, start) => {
+    const history = [HELLO, ...old, ASIDE];
+    const all = plans.reduce((above, [author, depth]) => [...above, postBelow(above, author, depth)], history);
+    const planned = all.slice(history.length);
+    const queues = Object.groupBy(planned, ({ author }) => author);
+    const shown = turns.flatMap((author) => queues[author]?.shift() ?? []);
+    const changed = changedAfter(start % history.length, [history, shown], [all, []]);
+    if (shown.some((one, index) => one !== planned[index])) assert.notDeepEqual(changed, []);
+    else if (start === 0) assert.deepEqual(changed, []);
+  };
+  const plans = fc.array(fc.tuple(liar, fc.nat(9)), { minLength: 2, maxLength: 4 });
+  return fc.assert(fc.property(postsNamed("old"), plans, fc.array(liar), fc.nat(6), property), RUNS);
+});
+
+test("an absent author's post is not called changed when more posts overtake it than a view reads", () => {
+  const left = postBelow([HELLO, FIVE], CEM, 1);
+  const page = [[HELLO, FIVE, THREE, ACCEPT], [left]];
+  assert.deepEqual(changedAfter(2, page, page), []);
 });

@@ -56,20 +56,6 @@ export function lacksAnchor(loaded: readonly ShownPost[], own: AgentAddress): bo
   return first !== undefined && "stage" in first;
 }
 
-/**
- * Returns the announced rows that claim to follow another author's row below them. No digest says how authors interleave, so two liars
- * could have them certified in the order that they claim. An honest post is announced after those that it follows.
- */
-export function invertedOf(pending: readonly Row[]): Row[] {
-  const indexes = new Map(pending.map(({ hash }, index) => [hash, index]));
-  const lastAuthor = pending.at(-1)?.author;
-  const aboveOthers = pending.slice(0, pending.findLastIndex(({ author }) => author !== lastAuthor) + 1);
-  return aboveOthers.filter(({ content, marks, progress }, index) => {
-    const after = indexes.get(readingOf(content).context?.after ?? "") ?? -1;
-    return progress?.stage === "sent" && (after > index || marks.some(({ kind }) => kind === "overtaking"));
-  });
-}
-
 /** The certified posts before the first gap. Only for these does one hash stand for all posts above it. */
 function settledOf(shown: readonly Row[]): HistoryEntry[] {
   const settled: HistoryEntry[] = [];
