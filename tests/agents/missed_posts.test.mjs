@@ -28,11 +28,12 @@ async function withCorrection(t) {
   const number = ++pairs;
   const bot = await Endpoint.open({ url, name: `bot-${number}`, credential: PROGRAM_KEY });
   const store = machine.file(`ben-${number}.db`);
-  const ben = await Endpoint.open({ url, store, credential: await loginOf(`ben-${number}`) });
+  const openBen = async () => Endpoint.open({ url, store, credential: await loginOf(`ben-${number}`) });
+  const ben = await openBen();
   t.after(() => Promise.all([bot.close(), ben.close()]));
   await say(ben, bot, "Correction: 3 million");
   const correction = await until("the correction", async () => (await bot.inbox().next()).value);
-  return { bot, ben, correction };
+  return { bot, ben, correction, openBen };
 }
 
 const say = (ben, bot, text) => ben.send(bot.address, withContext(text, { at: ben.now(), after: null }));
@@ -67,13 +68,16 @@ for (const [reply, handler] of Object.entries({
   });
 
 test("a reply is marked below a post that a command has dropped during a suspension", async (t) => {
-  const { bot, ben } = await withCorrection(t);
+  const { bot, ben, openBen } = await withCorrection(t);
+  // The backend would refuse any call that his endpoint happens to make meanwhile.
+  await ben.close();
   await operate(machine.url, "suspend-caller", ben.user);
   await machine.startCommand(bot.name, ["wait", "--timeout", "0"]).ended;
   assert.ok((await bot.inbox().next()).done);
   await operate(machine.url, "resume-caller", ben.user);
   await listDevices(bot, ben.user, { maxAgeMs: 0 });
-  await say(ben, bot, "Do you accept?");
+  await using resumed = await openBen();
+  await say(resumed, bot, "Do you accept?");
   await serveOne(bot);
   assert.deepEqual(await marksAt(2, bot, ben), ["crossed"]);
 });

@@ -85,6 +85,8 @@ describe("a post in the demo", () => {
     await warning.waitFor();
     assert.deepEqual(await changed.locator(".conclave-post-text").allTextContents(), ["I offer 3 million"]);
     await buyer.say("Yes");
+    // Until her yes is stored, a second post would be marked too.
+    await warning.waitFor({ state: "detached" });
     await buyer.say("I meant the first offer");
     await certified(5);
     const { messages } = await checkExport(await liar.endpoint.export(address));
