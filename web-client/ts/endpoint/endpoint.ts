@@ -37,8 +37,7 @@ import type {
 import { notLeft, withUnsentPosts } from "../rules/unsent.js";
 import type { AsyncReader } from "../rules/util/async_reader.js";
 import { bindMembers } from "../rules/util/proxy.js";
-import { gapKey } from "../rules/gap_key.js";
-import { latestKey, recollectionKey, seenKey } from "../rules/view_keys.js";
+import { allKeysOf } from "../rules/view_keys.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import { Clock } from "../time/clock.js";
 import { ConversationCache } from "./conversation_cache.js";
@@ -584,8 +583,7 @@ export class Endpoint {
 
   async #forget(agent: AgentAddress, { bars }: { readonly bars: boolean }): Promise<void> {
     await this.#client.call("forget", [String(agent), bars]);
-    for (const keyOf of [seenKey, recollectionKey, latestKey]) await this.values.delete(keyOf(agent));
-    await this.values.delete(await gapKey(agent));
+    for (const key of await allKeysOf(agent)) await this.values.delete(key);
   }
 
   /**
