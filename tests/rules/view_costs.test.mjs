@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { conversation, conversations } from "../../web-client/ts/app/conversations.ts";
 import { serve } from "../../web-client/ts/app/serve.ts";
-import { SEEN } from "../../web-client/ts/rules/view_keys.ts";
+import { SEEN } from "../../web-client/ts/rules/conversation_keys.ts";
 import { SOON } from "../support/year/checkers.mjs";
 import { Engine } from "../support/year/engine.mjs";
 import { identityOf, seedCrypto } from "../support/year/identity.mjs";

@@ -7,7 +7,7 @@
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { hasCode } from "../rules/errors.js";
-import { gapKey } from "../rules/view_keys.js";
+import { gapKey } from "../rules/conversation_keys.js";
 import type { Address, Message, Post } from "../rules/types.js";
 
 /** How many posts above a gap are searched for one of another member. */

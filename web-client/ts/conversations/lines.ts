@@ -7,7 +7,7 @@ import { excerptOf } from "../rules/display/excerpt.js";
 import type { Address } from "../rules/types.js";
 import { CoalescingTask } from "../rules/util/coalescing_task.js";
 import { inParallel } from "../rules/util/in_parallel.js";
-import { LATEST, latestKey } from "../rules/view_keys.js";
+import { LATEST, latestKey } from "../rules/conversation_keys.js";
 import type { Listing } from "./catalog.js";
 import type { Affected, HistoryChange } from "./changes.js";
 import { ConversationLoader, type LoadedConversation } from "./loader.js";

@@ -5,7 +5,7 @@
 import { excerptText } from "../rules/display/excerpt.js";
 import type { Address, AgentAddress, HistoryEntry } from "../rules/types.js";
 import { CoalescingTask } from "../rules/util/coalescing_task.js";
-import { recollectionKey } from "../rules/view_keys.js";
+import { recollectionKey } from "../rules/conversation_keys.js";
 import { only } from "./changes.js";
 import type { LoadedConversation } from "./loader.js";
 import { type Note, Recollection, type Tail } from "./rules/recollection.js";

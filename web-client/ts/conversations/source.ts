@@ -7,7 +7,7 @@ import type { HistoryPage } from "../endpoint/history/history.js";
 import type { EarlyStore } from "../endpoint/opening/early_client.js";
 import type { Address } from "../rules/types.js";
 import { PromiseCache } from "../rules/util/promise_cache.js";
-import { latestKey, recollectionKey } from "../rules/view_keys.js";
+import { latestKey, recollectionKey } from "../rules/conversation_keys.js";
 import type { DeviceCheck } from "../users/rules/judgement.js";
 import { ValueCache } from "../users/value_cache.js";
 import type { Catalog, Listing } from "./catalog.js";

@@ -13,7 +13,7 @@ import { CoalescingTask } from "../rules/util/coalescing_task.js";
 import { Deferred } from "../rules/util/deferred.js";
 import { KeyedQueue } from "../rules/util/keyed_queue.js";
 import { PromiseCache } from "../rules/util/promise_cache.js";
-import { SEEN, seenKey } from "../rules/view_keys.js";
+import { SEEN, seenKey } from "../rules/conversation_keys.js";
 import type { InboxCursor, PostReader } from "../endpoint/posts/reader.js";
 import { ALL, type Changes, only } from "./changes.js";
 import { uncertifiedIn } from "./rules/rows.js";

@@ -5,7 +5,7 @@
  */
 import type { EndpointEvent } from "../rules/events.js";
 import type { Address, AgentAddress } from "../rules/types.js";
-import { RECOLLECTION, recollectionKey } from "../rules/view_keys.js";
+import { RECOLLECTION, recollectionKey } from "../rules/conversation_keys.js";
 import { type Affected, ALL, only } from "./changes.js";
 import { Lines } from "./lines.js";
 import { List } from "./list.js";

@@ -37,7 +37,7 @@ import type {
 import { notLeft, withUnsentPosts } from "../rules/unsent.js";
 import type { AsyncReader } from "../rules/util/async_reader.js";
 import { bindMembers } from "../rules/util/proxy.js";
-import { allKeysOf } from "../rules/view_keys.js";
+import { allKeysOf } from "../rules/conversation_keys.js";
 import type { EndpointClient } from "../tabs/endpoint_client.js";
 import { Clock } from "../time/clock.js";
 import { ConversationCache } from "./conversation_cache.js";
