@@ -77,6 +77,11 @@ export class RecollectionStore {
     await this.#writes.run();
   }
 
+  /** Like `save`, but only logs a failure. The view's next read then tries again. */
+  async trySave(change?: (current: Recollection) => Recollection): Promise<void> {
+    await this.save(change).catch(this.#services.endpoint.log.onFailure("storing which posts were shown"));
+  }
+
   /** Where the store differs from what this tab `expected`, another tab or an earlier visit has written it. */
   #takeStored(notes: readonly Note[] | undefined, expected: Recollection): void {
     this.#stored = new Recollection(notes);
@@ -103,9 +108,7 @@ export class RecollectionStore {
   #schedule(): void {
     const { endpoint, closed } = this.#services;
     if (!this.#isDirty || closed.aborted) return this.#stopTimer();
-    // After a failure, the view's next read tries again.
-    const save = (): void => void this.save().catch(endpoint.log.onFailure("storing which posts were shown"));
-    this.#cancelTimer ??= endpoint.clock.startTimer(save, WRITE_DELAY_MS);
+    this.#cancelTimer ??= endpoint.clock.startTimer(() => void this.trySave(), WRITE_DELAY_MS);
     closed.addEventListener("abort", this.#stopTimer);
   }
 

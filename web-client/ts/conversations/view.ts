@@ -207,10 +207,9 @@ export class View implements ConversationView {
   }
 
   async #onAdmitted(doubts: Doubts): Promise<void> {
-    await this.#recollection
-      .save((current) => current.answer(doubts))
-      .finally(() => this.#live.load())
-      .catch(this.#services.endpoint.log.onFailure("storing which posts were shown"));
+    await this.#recollection.trySave((current) => current.answer(doubts));
+    // Expected: the error that the snapshot has now.
+    await this.#live.load().catch(() => undefined);
   }
 
   /** The move that shows the row with this key. */
@@ -347,9 +346,7 @@ export class View implements ConversationView {
       return;
     }
     const text = excerptText(content);
-    await this.#recollection
-      .save((current) => current.showInvitation(text))
-      .catch(log.onFailure("storing which posts were shown"));
+    await this.#recollection.trySave((current) => current.showInvitation(text));
     this.#preview = { text };
     this.#live.refresh();
   }
