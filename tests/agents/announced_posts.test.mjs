@@ -28,7 +28,7 @@ const post = (text) => withContext(text, { at: Date.now(), after: null });
 
 /** A person's page with one open conversation. */
 class Page {
-  /** The kinds of all marks that it has ever shown, and `contradicted` for that warning. */
+  /** The kinds of all marks that it has ever shown, and `changed` if it has had `changedRows`. */
   everMarked = new Set();
 
   constructor(t, name, address) {
@@ -42,7 +42,7 @@ class Page {
       Object.defineProperty(this.endpoint, "limits", { value: { ...this.endpoint.limits, rowsPerPage } });
     this.view = conversation(this.endpoint, this.address);
     this.unsubscribe = this.view.subscribe(({ rows, changedRows }) => {
-      if (changedRows.length > 0) this.everMarked.add("contradicted");
+      if (changedRows.length > 0) this.everMarked.add("changed");
       for (const kind of rows.flatMap(kindsOf)) this.everMarked.add(kind);
     });
   }

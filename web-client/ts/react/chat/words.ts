@@ -189,7 +189,7 @@ export interface ChatWords {
   /** The button that returns to the newest posts. */
   readonly showNewest: string;
   /** Uncertified posts that the chat had shown were replaced or reordered. It stays until the person's next post. */
-  readonly contradicted: string;
+  readonly changedAbove: string;
   /** Older pages have posts that she was never shown, and the chat does not load them by itself. */
   readonly buried: string;
   /** The button that loads one such page, and scrolls to it. */
@@ -345,7 +345,7 @@ export const CHAT_WORDS: ChatWords = {
   allow: "Allow more",
   newer: "There are newer posts.",
   showNewest: "Show the newest",
-  contradicted:
+  changedAbove:
     "Posts above have changed since they were shown. Read them again. Your next post will be marked, because it may answer the earlier ones.",
   buried: "There are older posts that you have not seen. If you write now, your post will be marked.",
   showBuried: "Go to them",

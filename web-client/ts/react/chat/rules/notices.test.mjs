@@ -61,7 +61,7 @@ test("a person who can write is warned of a gap, and of posts that have changed"
   const rows = [{ followsGap: true }, { followsGap: false }];
   assertStates([
     [{ rows }, "belowGap", "open"],
-    [{ ...AWAITED, changedRows: ["a key"] }, "contradicted awaited", "open"],
+    [{ ...AWAITED, changedRows: ["a key"] }, "changedAbove awaited", "open"],
     [{ rows, changedRows: ["a key"], isBlocked: true }, "blocked", "closed"],
   ]);
 });

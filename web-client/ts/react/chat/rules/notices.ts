@@ -56,7 +56,7 @@ export type Notice =
         | "blocked"
         | "full"
         | "newer"
-        | "contradicted"
+        | "changedAbove"
         | "buried"
         | "belowGap"
         | "opening"
@@ -109,7 +109,7 @@ function questions({ invitation, isBlocked, isFull }: ConversationSnapshot): Not
 function markWarnings(facts: ChatFacts): Notice[] {
   if (writingOf(facts) !== "open") return [];
   const { rows, changedRows, hasOlder, members } = facts.view;
-  if (changedRows.length > 0) return [{ kind: "contradicted" }];
+  if (changedRows.length > 0) return [{ kind: "changedAbove" }];
   // No older page closes the gap that a new device's hidden posts leave.
   const hasHidden = members.some(({ device }) => device === "unaccepted");
   if (hasOlder && rows[0]?.followsGap && !hasHidden) return [{ kind: "buried" }];
