@@ -120,7 +120,7 @@ export class ConversationLoader {
     const { entries, total, window } = await this.#pages.read(source, move, listed);
     const hasJumped = window.start > this.#total;
     this.#total = total;
-    // One that is certified above the window by now would seem to be its author's next post.
+    // A post of `uncertified` may by now be certified above the window. It would get a row at the end, and look reordered.
     if (hasJumped && !uncertified.every(isUncertifiedIn(endpoint.state, address))) {
       // Without a subscriber, no event has brought that post.
       this.#pages.invalidate();

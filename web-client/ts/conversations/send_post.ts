@@ -63,7 +63,7 @@ export function sendPost(
     const body = [...bodyOf(content, files.length > 0)];
     const seen = contextOfShown(shown, endpoint.address, earlier);
     const later = contextOfLater(shown, lastShown, endpoint.address);
-    // Now, or a post with a slow file would use up the warning about a change that she has yet to answer.
+    // Before the upload. A change during a slow upload must mark her next post, and not this one.
     const finding = findDoubts();
     // Expected: the error that is thrown below.
     finding.catch(() => undefined);

@@ -62,7 +62,7 @@ export function danglingOf(rows: readonly Row[], pending: readonly Row[]): Map<A
   return new Map(pending.filter(isDangling).map(({ author, hash }) => [author, hash]));
 }
 
-/** Whether such a post now stands above a row that was dangling when `total` posts were certified, so that a file may not mark the row. */
+/** `row` was dangling when `total` posts were certified. Says whether another author's post has come above it since, and may end its mark. */
 export function hasInsertionAbove(row: Row, rows: readonly Row[], total: number): boolean {
   const mayBeUnmarked = row.marks.length === 0 || (hasMark(row, "unchecked") && unverifiableOf(rows).has(row));
   const isNew = ({ author, entry }: Row): boolean => author !== row.author && (entry?.position ?? total) >= total;

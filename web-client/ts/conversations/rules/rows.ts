@@ -57,7 +57,7 @@ export function uncertifiedIn(
   return { pending, preview: newest.filter((post) => !read.has(keyOf(post))) };
 }
 
-/** Returns a test for the posts of `uncertifiedIn`. */
+/** Returns a function that says whether a post is pending or in the preview. */
 export function isUncertifiedIn(state: EndpointState, address: Address): (post: Pick<Post, "hash">) => boolean {
   const { pending, preview } = uncertifiedIn(state, address);
   const hashes = new Set([...pending, ...preview].map(({ hash }) => hash));
