@@ -69,7 +69,7 @@ test("an answer forgets only what it has admitted", () => {
 test("a buried post is a gap until it is loaded, also once it is marked as read", () => {
   const empty = new Recollection();
   assert.equal(empty.hasSkipped({ rows: [{ mine: false }], buried: "b1" }), true);
-  assert.equal(empty.hasSkipped({ rows: [{ mine: true }], buried: "b1" }), false);
+  assert.equal(empty.hasSkipped({ rows: [{ mine: true, marks: [] }], buried: "b1" }), false);
   const hasGap = (screen) =>
     empty
       .skip("b1")
@@ -77,6 +77,13 @@ test("a buried post is a gap until it is loaded, also once it is marked as read"
       .reach(new Set(screen.split(" ")))
       .hasSkipped({ rows: [{ mine: true }] });
   assert.deepEqual(["b2 b3", "b1 b2 b3"].map(hasGap), [true, false]);
+});
+
+test("her own post hides no buried one if she wrote it without seeing the posts above the page", () => {
+  const hasGap = (mark) =>
+    new Recollection().hasSkipped({ rows: [{ entry: { position: 9 } }, { mine: true, marks: [mark] }], buried: "b1" });
+  assert.deepEqual([{ kind: "crossed", first: 9 }, { kind: "unchecked" }].map(hasGap), [true, true]);
+  assert.deepEqual([{ kind: "crossed", first: 10 }, { kind: "other-posts" }].map(hasGap), [false, false]);
 });
 
 test("a flood fits one stored value, and is not forgotten in silence", () => {

@@ -6,6 +6,7 @@
  * So a view keeps a *recollection*: notes on where her memory may differ from its rows (decision 0090). An honest author causes no warning,
  * so every row counts, whether she has read it or not. Does no I/O. Start at `Recollection.show`.
  */
+import type { PostMark } from "../../rules/display/types.js";
 import type { AgentAddress, Post } from "../../rules/types.js";
 import { danglingOf, hasInsertionAbove, misplacedOf } from "./interleaving.js";
 import { keyOf } from "./rows.js";
@@ -54,7 +55,7 @@ export interface Tail<P = PostIdentity> {
 }
 
 interface Loaded {
-  readonly rows: readonly Pick<Row, "hash" | "mine">[];
+  readonly rows: readonly Pick<Row, "hash" | "mine" | "marks" | "entry">[];
   /** The hash of the first unread post above the rows. */
   readonly buried: string | undefined;
 }
@@ -105,6 +106,14 @@ function sequencesOf(kind: Sequence["kind"], start: number, posts: readonly Post
   }));
 }
 
+/** Whether a row of hers was written after the posts above the rows. One that has waited in her outbox can be older than they are. */
+function hasAnswerToOlder(rows: Loaded["rows"]): boolean {
+  const postsAbove = rows[0]?.entry?.position ?? Infinity;
+  const missesOlder = (mark: PostMark): boolean =>
+    mark.kind === "unchecked" || (mark.kind === "crossed" && mark.first !== undefined && mark.first <= postsAbove);
+  return rows.some(({ mine, marks }) => mine && !marks.some(missesOlder));
+}
+
 const byId = (notes: readonly Note[]): Map<string, Note> => new Map(notes.map((note) => [idOf(note), note]));
 
 /** A flood must not make her page forget in silence. So sequences that find no room count as changed. */
@@ -149,7 +158,7 @@ export class Recollection {
   hasSkipped({ rows, buried }: Loaded): boolean {
     if (this.notes.some((note) => note.kind === "skipped" && !rows.some(({ hash }) => hash === note.hash))) return true;
     // In an app that marks nothing as read, every old post is unread. Her own post shows that she has been there since.
-    return buried !== undefined && !rows.some(({ mine }) => mine);
+    return buried !== undefined && !hasAnswerToOlder(rows);
   }
 
   doubtsAbout(loaded: Loaded): Doubts {

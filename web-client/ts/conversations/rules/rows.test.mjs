@@ -227,3 +227,9 @@ test("a preview has only the posts of its conversation that the endpoint has not
   ];
   assert.deepEqual(uncertifiedIn({ posts: [read], previews }, BOB), { pending: [read], preview: [newest] });
 });
+
+test("rows that are marked as read after a jump to an older page acknowledge no post between the two pages", () => {
+  const deliveries = ["offer", "correction", "question"].map((hash) => ({ hash }));
+  const { acknowledge } = marksFor(new Set(["question"]), { rows: [{ hash: "offer" }], hasNewer: true, deliveries });
+  assert.deepEqual(acknowledge, []);
+});

@@ -80,7 +80,9 @@ export function marksFor<Delivery extends Arrival>(
   const undelivered = rows.filter(({ hash, isUnread }) => isUnread && read.has(hash) && !delivered.has(hash));
   // The loaded posts that the person was not shown stay unread.
   const skipped = new Set(rows.filter(({ hash }) => !read.has(hash)).map(({ hash }) => hash));
-  const end = hasNewer ? deliveries.findLastIndex(({ hash }) => read.has(hash)) + 1 : deliveries.length;
+  // She may have read newer rows before a jump. Those say nothing about the posts between the two pages.
+  const reached = new Set(rows.filter(({ hash }) => read.has(hash)).map(({ hash }) => hash));
+  const end = hasNewer ? deliveries.findLastIndex(({ hash }) => reached.has(hash)) + 1 : deliveries.length;
   return {
     see: undelivered.map(({ hash }) => hash),
     acknowledge: deliveries.slice(0, end).filter(({ hash }) => !skipped.has(hash)),
