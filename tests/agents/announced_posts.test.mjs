@@ -299,7 +299,7 @@ test("a correction stays buried although a tab that nobody looks at has loaded i
   await ann.open({ rowsPerPage: 2 });
   await ann.read(QUESTION, "certified");
   const showsGap = async ({ view }) => (await view.load()).rows[0].followsGap;
-  // Marking an announced post as read makes a tab store its notes at once.
+  // An announced post makes a tab store its notes at once.
   await ben.announce(group, [post("Well?")]);
   await hidden.view.markRead([await hidden.row("Well?", "sent")]);
   assert.deepEqual([await showsGap(hidden), await showsGap(ann)], [false, true]);

@@ -193,19 +193,14 @@ test("marking unread posts above her own post as read marks no further post of h
   assert.deepEqual(admissions, [true, undefined]);
 });
 
-test("`markRead` hurries the write of what was shown only for a post that is newly read", async (t) => {
+test("a view stores an announced post that it shows, without `markRead` and without delay", async (t) => {
   const kim = await open(t, "kim");
   const leo = await Liar.open(t, { url: deployment.url, name: "leo", store: `${folder.path}/leo.db` });
   await fill(leo.endpoint, kim, 1);
   await announce(leo, kim, "offer");
-  // The delayed write must not come between.
   t.mock.method(kim.clock, "startTimer", () => () => undefined);
-  const view = conversation(kim, "agent:leo");
-  const { rows } = await view.load();
-  for (const announced of [0, 1]) {
-    await view.markRead(rows.slice(0, 1 + announced));
-    assert.equal((await kim.values.list("conversations/shown/")).length, announced);
-  }
+  await conversation(kim, "agent:leo").load();
+  await until("the note", async () => (await kim.values.list("conversations/shown/")).length === 1);
 });
 
 test("her post ends a warning, also if that cannot be stored", async (t) => {

@@ -67,7 +67,18 @@ class Profile {
   }
 }
 
-test("posts that stay uncertified cost one late write, and another when they are certified", async () => {
+test("a post that is only announced is stored at once, and the certificates above it hurry no write", async () => {
+  const profile = new Profile();
+  const show = profile.openTab();
+  const announced = { ...QUESTION, progress: { stage: "sent" } };
+  await show([], [OFFER, announced]);
+  await settle();
+  await show([OFFER], [announced]);
+  await settle();
+  assert.deepEqual([profile.writes, profile.notes[0].posts.length], [1, 2]);
+});
+
+test("proposed posts that stay uncertified cost one late write, and another when they are certified", async () => {
   const profile = new Profile();
   const show = profile.openTab();
   await show([], [OFFER]);

@@ -1,6 +1,6 @@
 /**
  * What a person was shown must outlast a reload, and count in all her tabs. This is a write-behind cache of one conversation's
- * `Recollection`. Most posts are certified before the write is due, and so cost none. Start at `show`.
+ * `Recollection`. Most posts come with their proposal, are certified before the write is due, and so cost none. Start at `show`.
  */
 import { excerptText } from "../rules/display/excerpt.js";
 import type { Address, AgentAddress, HistoryEntry } from "../rules/types.js";
@@ -61,8 +61,17 @@ export class RecollectionStore {
     }
     if (this.#current.awaitsFirstPost) await this.#compareFirstPost(loaded);
     const tail = tailOf(loaded, this.#services.endpoint.address);
+    const noted = new Set(this.#current.uncertified);
     this.#current = this.#current.show(tail).compareInterleaving(loaded.rows, tail);
-    this.#schedule();
+    // She may close the page at any moment. A proposed post can wait, because her engine has locked it.
+    const isUrgent = ({ hash, progress }: Row): boolean => progress?.stage === "sent" && !noted.has(hash);
+    if ([...tail.pending, ...tail.preview].some(isUrgent)) void this.trySave();
+    else this.#schedule();
+  }
+
+  /** Resolves when the running writes have ended. */
+  idle(): Promise<unknown> {
+    return this.#writes.idle();
   }
 
   /** See `Recollection.reach`. */

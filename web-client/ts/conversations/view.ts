@@ -18,7 +18,7 @@ import { GracePeriod, shownAsAwaited } from "./rules/awaited.js";
 import { LOADING } from "./rules/loading.js";
 import { checkMembership } from "./rules/membership.js";
 import type { Doubts } from "./rules/recollection.js";
-import { isUncertifiedIn, keyOf, parseKey, uncertifiedIn } from "./rules/rows.js";
+import { keyOf, parseKey, uncertifiedIn } from "./rules/rows.js";
 import type { ConversationInvitation, ConversationSnapshot, Row } from "./rules/types.js";
 import { marksFor } from "./rules/unread.js";
 import type { Move } from "./rules/window.js";
@@ -129,7 +129,11 @@ export class View implements ConversationView {
     // First, because the acknowledgment deletes the only other trace of that post.
     if (buried !== undefined && this.#recollection.current.hasSkipped(loaded))
       await this.#recollection.save((current) => current.skip(buried));
-    const marking = Promise.all([this.#see(see), unread.acknowledge(this.address, acknowledge)]);
+    const marking = Promise.all([
+      unread.see(this.address, see),
+      unread.acknowledge(this.address, acknowledge),
+      this.#recollection.idle(),
+    ]);
     // The rows of an earlier call look read before they are stored, so this one has left them out.
     await Promise.all(this.#markings.add(marking)).finally(() => this.#markings.delete(marking));
   }
@@ -189,15 +193,6 @@ export class View implements ConversationView {
     if (agent === undefined)
       throw new ConclaveError("invalid-address", "block one of several members with `Endpoint.block`");
     await endpoint.block(agent);
-  }
-
-  /** She may close the page as soon as she has read a post, so its note does not wait for the delayed write. */
-  async #see(hashes: readonly string[]): Promise<void> {
-    const { unread, endpoint } = this.#services;
-    if (hashes.length === 0) return;
-    await unread.see(this.address, hashes);
-    const isUncertified = isUncertifiedIn(endpoint.state, this.address);
-    if (hashes.some((hash) => isUncertified({ hash }))) await this.#recollection.save();
   }
 
   async #findDoubts(): Promise<Doubts | undefined> {

@@ -149,6 +149,11 @@ export class Recollection {
     return this.notes.flatMap((note) => (note.kind === "changed" ? note.key : []));
   }
 
+  /** The hashes of the posts that have had a row, and are not certified yet. */
+  get uncertified(): string[] {
+    return this.notes.filter(isSequence).flatMap(hashesOf);
+  }
+
   /** Whether `compareFirstPost` has something to compare. */
   get awaitsFirstPost(): boolean {
     return this.notes.some(isInvitation);
@@ -163,8 +168,7 @@ export class Recollection {
 
   doubtsAbout(loaded: Loaded): Doubts {
     const present = new Set(loaded.rows.map(({ hash }) => hash));
-    const shown = this.notes.filter(isSequence).flatMap(hashesOf);
-    const absent = shown.filter((hash) => !present.has(hash));
+    const absent = this.uncertified.filter((hash) => !present.has(hash));
     return { changed: this.changed, absent, hasSkipped: this.hasSkipped(loaded) };
   }
 
