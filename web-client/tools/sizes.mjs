@@ -21,10 +21,10 @@ const ENDPOINT_KIB_MAX = 683;
  * @type {Record<string, number>}
  */
 const LAYERED_KIB_MAX = {
-  "@conclave/client/app": 65,
-  "@conclave/client/cloudflare": 735,
-  "@conclave/client/react": 745,
-  "@conclave/client/service-worker": 722,
+  "@conclave/client/app": 67,
+  "@conclave/client/cloudflare": 738,
+  "@conclave/client/react": 747,
+  "@conclave/client/service-worker": 725,
 };
 /** The allowed difference between table and build, in KiB. Covers rounding and compiler versions. */
 const ROUNDING_KIB = 1;
