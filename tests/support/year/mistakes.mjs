@@ -108,7 +108,7 @@ export const MISTAKES = {
     right: ' || event.kind === "missed"',
     wrong: "",
     foundBy: "a view shows what the export has",
-    seed: 4,
+    seed: 9,
   },
   "a-row-shows-less-than-the-report": {
     file: "web-client/ts/rules/display/display.ts",
@@ -277,14 +277,14 @@ export const MISTAKES = {
     right: "posts.every(({ position }) => position !== undefined)",
     wrong: "true",
     foundBy: "a reply's marks say whether it stands below what its author was shown",
-    seed: 2,
+    seed: 3,
   },
   "a-view-checks-only-its-page": {
     file: "web-client/ts/conversations/loader.ts",
     right: "!needsEarlierPosts(rows, hasGap) && ",
     wrong: "",
     foundBy: "a reply's marks say whether it stands below what its author was shown",
-    seed: 2,
+    seed: 3,
   },
   "a-page-of-own-posts-names-an-old-one": {
     file: "web-client/ts/conversations/loader.ts",
