@@ -120,7 +120,7 @@ export class View implements ConversationView {
     const read = new Set((Array.isArray(shown) ? shown : this.#shown).map(({ hash }: Row) => hash));
     if (this.#loaded === undefined || read.size === 0) return;
     // Only the complete source knows what is unread.
-    if (this.#loaded.source !== (await this.#services.sources.complete())) await this.#live.load();
+    await this.#replaceEarlyRows();
     const loaded = this.#loaded;
     const { see, acknowledge } = marksFor(read, loaded);
     const { unread } = this.#services;
@@ -195,9 +195,14 @@ export class View implements ConversationView {
     await endpoint.block(agent);
   }
 
+  /** Waits for the endpoint to open, and reads again if the rows are from before that. */
+  async #replaceEarlyRows(): Promise<void> {
+    if (this.#loaded?.source !== (await this.#services.sources.complete())) await this.#live.load();
+  }
+
   async #findDoubts(): Promise<Doubts | undefined> {
     // She can answer early rows, which are compared with nothing.
-    if (this.#loaded && this.#loaded.source !== (await this.#services.sources.complete())) await this.#live.load();
+    if (this.#loaded) await this.#replaceEarlyRows();
     return this.#loaded && this.#recollection.current.doubtsAbout(this.#loaded);
   }
 

@@ -8,6 +8,7 @@
  */
 import type { PostMark } from "../../rules/display/types.js";
 import type { AgentAddress, Post } from "../../rules/types.js";
+import { memoized } from "../../rules/util/memoized.js";
 import { danglingOf, hasInsertionAbove, misplacedOf } from "./interleaving.js";
 import { keyOf } from "./rows.js";
 import type { Row } from "./types.js";
@@ -73,7 +74,8 @@ export interface Doubts {
 const isSequence = (note: Note): note is Sequence => "posts" in note;
 const isInvitation = (note: Note) => note.kind === "invitation";
 const changed = (post: PostIdentity): Note => ({ kind: "changed", key: keyOf(post) });
-const idOf = (note: Note): string => JSON.stringify(note);
+/** One read of a view makes several values of mostly the same notes. */
+const idOf = /* @__PURE__ */ memoized((note: Note): string => JSON.stringify(note));
 const hashesOf = ({ posts }: Sequence): string[] => posts.map(({ hash }) => hash);
 
 /** Returns what remains of a sequence after these posts, or notes on those that contradict it. */

@@ -22,7 +22,8 @@ export interface ReadMarks<Delivery extends Arrival> {
   readonly seen: ReadonlySet<string>;
 }
 
-const heldOf = (members: readonly MemberFacts[]): AgentAddress[] =>
+/** The devices that wait to be accepted. */
+export const heldOf = (members: readonly MemberFacts[]): AgentAddress[] =>
   members.flatMap(({ agent, device }) => (device === "unaccepted" ? [agent] : []));
 
 /** The posts of a device that waits to be accepted have no row, so nobody can read them. */

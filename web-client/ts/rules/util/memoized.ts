@@ -1,5 +1,5 @@
 /** Returns a function that computes its result once for each object, and keeps it as long as that object lives. */
-export function memoized<Key extends object, Result extends object | number>(
+export function memoized<Key extends object, Result extends object | number | string>(
   compute: (key: Key) => Result,
 ): (key: Key) => Result {
   const results = new WeakMap<Key, Result>();

@@ -8,6 +8,7 @@ import type { Address, AgentAddress, Party } from "../../../rules/types.js";
 import { membersOf } from "../../../conversations/rules/address.js";
 import { partiesOf, partyOfMember } from "../../../conversations/rules/membership.js";
 import type { ConversationSnapshot } from "../../../conversations/rules/types.js";
+import { heldOf } from "../../../conversations/rules/unread.js";
 
 /** What the endpoint reports about a conversation, besides its view. */
 export interface Warnings {
@@ -111,7 +112,7 @@ function markWarnings(facts: ChatFacts): Notice[] {
   const { rows, changedRows, hasOlder, members } = facts.view;
   if (changedRows.length > 0) return [{ kind: "changedAbove" }];
   // No older page closes the gap that a new device's hidden posts leave.
-  const hasHidden = members.some(({ device }) => device === "unaccepted");
+  const hasHidden = heldOf(members).length > 0;
   if (hasOlder && rows[0]?.followsGap && !hasHidden) return [{ kind: "buried" }];
   return rows.some(({ followsGap }) => followsGap) ? [{ kind: "belowGap" }] : [];
 }
