@@ -293,9 +293,8 @@ test("the plain starter points out a changed row, and says at its field why a po
   assert.equal(warningOf(view), "");
   assert.match(postItem(row, true).textContent, /Another post stood here/);
   assert.match(warningOf({ ...view, changedRows: [row.key] }), /have changed/);
-  const rows = [{ ...row, followsGap: true }];
-  assert.match(warningOf({ ...view, rows, hasOlder: true }), /Show older posts/);
-  assert.match(warningOf({ ...view, rows, hasOlder: false }), /Wait/);
+  assert.match(warningOf({ ...view, gap: "buried" }), /Show older posts/);
+  assert.match(warningOf({ ...view, gap: "loading" }), /Wait/);
 });
 
 // This ends the conversation.

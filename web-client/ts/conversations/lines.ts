@@ -10,7 +10,7 @@ import { inParallel } from "../rules/util/in_parallel.js";
 import { LATEST, latestKey } from "../rules/conversation_keys.js";
 import type { Listing } from "./catalog.js";
 import type { Affected, HistoryChange } from "./changes.js";
-import { ConversationLoader, type LoadedConversation } from "./loader.js";
+import { ConversationLoader, type LoadedPage } from "./loader.js";
 import { addressesOf } from "./rules/address.js";
 import {
   decidesLast,
@@ -196,21 +196,21 @@ class Line {
       ...addressesOf(address, endpoint.address),
       members: partiesOf(others),
       last: last && { ...last, ...excerptOf(last.content) },
-      unread: loaded?.unread ?? 0,
+      unread: loaded?.unread.size ?? 0,
       isFromStranger: fromStrangers.has(address),
       isInvitation: invitations.has(address),
       isEnded: loaded?.isEnded ?? false,
     };
   }
 
-  async #load(): Promise<LoadedConversation<RowHeader>> {
+  async #load(): Promise<LoadedPage<RowHeader>> {
     const short = await this.#loader.readHeaders(this.#source);
     if (decidesLast(short)) return short;
     return new ConversationLoader(this.#services, this.address, LAST_POSTS).readHeaders(this.#source);
   }
 
   /** Computes the line's position, and stores it at once if a later start could not compute it again. */
-  async #place({ rows, total }: LoadedConversation<RowHeader>, last: RowHeader | undefined): Promise<void> {
+  async #place({ rows, total }: LoadedPage<RowHeader>, last: RowHeader | undefined): Promise<void> {
     const { endpoint } = this.#services;
     // Estimate: it only orders the list, which must not wait for the deployment.
     const after = (before: Latest | undefined) => latestAfter(before, last, total, endpoint.now());

@@ -8,6 +8,7 @@ import { commonPrefixLength } from "../rules/util/common_prefix.js";
 import { inSlices } from "../time/yield.js";
 import type { HistoryChange } from "./changes.js";
 import { PageCache } from "./page_cache.js";
+import { buriedOf } from "./rules/gap.js";
 import { endingOf, type MemberFacts } from "./rules/membership.js";
 import { RowCache } from "./rules/row_cache.js";
 import {
@@ -21,7 +22,7 @@ import {
 } from "./rules/rows.js";
 import { lacksAnchor } from "./rules/shown.js";
 import type { Row, RowHeader } from "./rules/types.js";
-import { buriedOf, readable, unreadOf } from "./rules/unread.js";
+import { readable, unreadOf } from "./rules/unread.js";
 import type { Move } from "./rules/window.js";
 import type { Services } from "./services.js";
 import type { Source } from "./source.js";
@@ -31,7 +32,7 @@ import type { Unacknowledged } from "./unread.js";
 const SPARE_ARRIVALS = 64;
 
 /** A conversation at one moment. */
-export interface LoadedConversation<R = Row> {
+export interface LoadedPage<R> {
   readonly rows: readonly R[];
   /** The certified posts of the window, also those that have no row. */
   readonly entries: readonly HistoryEntry[];
@@ -49,11 +50,18 @@ export interface LoadedConversation<R = Row> {
   readonly members: readonly MemberFacts[];
   /** Whether retirements keep this agent from seeing another post certified. */
   readonly isEnded: boolean;
-  readonly unread: number;
-  /** The hash of the first unread or held post above the rows. */
-  readonly buried: string | undefined;
+  /** The hashes of the unread posts. */
+  readonly unread: ReadonlySet<string>;
+  /** Like `deliveries`, with those of the devices that wait to be accepted. */
+  readonly inbox: readonly Unacknowledged[];
   /** The entries of the inbox that `markRead` may acknowledge, oldest first. None is newer than the loaded history. */
   readonly deliveries: readonly Unacknowledged[];
+}
+
+/** The page of an open view. */
+export interface LoadedConversation extends LoadedPage<Row> {
+  /** The hash of the first unread or held post above the rows. */
+  readonly buried: string | undefined;
 }
 
 export class ConversationLoader {
@@ -86,12 +94,13 @@ export class ConversationLoader {
   }
 
   /** Make one call at a time. */
-  read(source: Source, move: Move): Promise<LoadedConversation> {
-    return this.#read(source, move, (posts, facts) => this.#rowsOf(source, posts, facts));
+  async read(source: Source, move: Move): Promise<LoadedConversation> {
+    const page = await this.#read(source, move, (posts, facts) => this.#rowsOf(source, posts, facts));
+    return { ...page, buried: buriedOf(page) };
   }
 
   /** Like `read`, for a caller that joins the pages. The first rows then stand below other posts, and must be compared with those. */
-  readJoinable(source: Source, move: Move): Promise<LoadedConversation> {
+  readJoinable(source: Source, move: Move): Promise<LoadedPage<Row>> {
     return this.#read(source, move, async (posts, facts) => {
       while (this.#pages.canReadEarlier && this.#pages.earlier.every(({ author }) => author === posts[0]?.author))
         await this.#pages.readEarlier(source);
@@ -100,7 +109,7 @@ export class ConversationLoader {
   }
 
   /** Like `read` for the newest posts, but looks at none of their texts. */
-  readHeaders(source: Source): Promise<LoadedConversation<RowHeader>> {
+  readHeaders(source: Source): Promise<LoadedPage<RowHeader>> {
     return this.#read(source, "newest", async (posts, facts) => posts.flatMap((post) => headerOf(post, facts) ?? []));
   }
 
@@ -108,7 +117,7 @@ export class ConversationLoader {
     source: Source,
     move: Move,
     rowsOf: (posts: readonly ShownPost[], facts: RowFacts) => Promise<readonly R[]>,
-  ): Promise<LoadedConversation<R>> {
+  ): Promise<LoadedPage<R>> {
     const { endpoint, people } = this.#services;
     const address = this.#address;
     const listed = (await source.listing()).posts.get(address) ?? 0;
@@ -154,8 +163,8 @@ export class ConversationLoader {
       source,
       members,
       isEnded: ending !== undefined,
-      unread: unread.size,
-      buried: window.start > 0 ? buriedOf(unread, members, { ...marks, entries, hasNewer }) : undefined,
+      unread,
+      inbox: marks.deliveries,
       deliveries,
     };
   }

@@ -15,6 +15,7 @@ import { sendPost } from "./send_post.js";
 import { Roster } from "./roster.js";
 import { addressesOf, isGroup } from "./rules/address.js";
 import { GracePeriod, shownAsAwaited } from "./rules/awaited.js";
+import { gapOf } from "./rules/gap.js";
 import { LOADING } from "./rules/loading.js";
 import { checkMembership } from "./rules/membership.js";
 import type { Doubts } from "./rules/recollection.js";
@@ -287,10 +288,11 @@ export class View implements ConversationView {
       rows: belowGap ? rows.with(0, { ...belowGap, followsGap: true }) : rows,
       hasOlder,
       hasNewer,
-      unread,
+      unread: unread.size,
       members: members.map((member) => ({ ...member, isAwaited: awaited.includes(member.agent) })),
       awaitedSince: awaited.length > 0 ? wait?.since : undefined,
       invitation: invitation && this.#shownInvitation(invitation, loaded),
+      gap: gapOf(loaded, belowGap !== undefined),
       changedRows: recollection.changed,
       isFull: endpoint.state.quotas.some((event) => event.kind === "quota" && event.address === address),
       isBlocked: await people.isBlocked(address, blocked),

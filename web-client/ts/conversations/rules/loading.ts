@@ -19,6 +19,7 @@ export const LOADING: ConversationSnapshot = {
   members: [],
   awaitedSince: undefined,
   invitation: undefined,
+  gap: undefined,
   changedRows: [],
   isFull: false,
   isBlocked: false,

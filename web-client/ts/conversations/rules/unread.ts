@@ -56,21 +56,6 @@ interface Loaded<Delivery> {
   readonly deliveries: readonly Delivery[];
 }
 
-/** Returns the hash of the first post above the loaded `entries` that is unread, or that nobody can read yet. */
-export function buriedOf(
-  unread: ReadonlySet<string>,
-  members: readonly MemberFacts[],
-  { entries, hasNewer, deliveries }: Omit<Loaded<Arrival>, "rows"> & { readonly entries: readonly Arrival[] },
-): string | undefined {
-  const held = heldOf(members);
-  const first = deliveries.find(({ author, hash }) => unread.has(hash) || held.includes(author))?.hash;
-  if (first === undefined || entries.findLast(({ hash }) => hash === first)) return undefined;
-  if (!hasNewer) return first;
-  // A delivery has no position, so only a later one among the entries shows that it is above them.
-  const loaded = new Set(entries.map(({ hash }) => hash));
-  return deliveries.some(({ hash }) => loaded.has(hash) && unread.has(hash)) ? first : undefined;
-}
-
 /** What to store when a person has read the rows with these hashes. The pages before the loaded rows count as read too. */
 export function marksFor<Delivery extends Arrival>(
   read: ReadonlySet<string>,
@@ -80,12 +65,12 @@ export function marksFor<Delivery extends Arrival>(
   // An announced post has no delivery. Nor has one that was certified between the reads of the inbox and of the history.
   const undelivered = rows.filter(({ hash, isUnread }) => isUnread && read.has(hash) && !delivered.has(hash));
   // The loaded posts that the person was not shown stay unread.
-  const skipped = new Set(rows.filter(({ hash }) => !read.has(hash)).map(({ hash }) => hash));
+  const unseen = new Set(rows.filter(({ hash }) => !read.has(hash)).map(({ hash }) => hash));
   // She may have read newer rows before a jump. Those say nothing about the posts between the two pages.
   const reached = new Set(rows.filter(({ hash }) => read.has(hash)).map(({ hash }) => hash));
   const end = hasNewer ? deliveries.findLastIndex(({ hash }) => reached.has(hash)) + 1 : deliveries.length;
   return {
     see: undelivered.map(({ hash }) => hash),
-    acknowledge: deliveries.slice(0, end).filter(({ hash }) => !skipped.has(hash)),
+    acknowledge: deliveries.slice(0, end).filter(({ hash }) => !unseen.has(hash)),
   };
 }

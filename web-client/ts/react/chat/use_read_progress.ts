@@ -4,7 +4,7 @@ import type { ConversationSnapshot, Row } from "../../conversations/rules/types.
 import type { ConversationActions } from "../../conversations/types.js";
 import { useEndpoint } from "../provider.js";
 import { useStableCallback } from "../use_stable_callback.js";
-import { hasBuriedPosts, ReadProgress } from "./rules/read_progress.js";
+import { ReadProgress } from "./rules/read_progress.js";
 import { Scroller } from "./scroller.js";
 
 /** Another member chooses how many unread posts there are. */
@@ -28,7 +28,7 @@ export interface ReadProgressState {
 /** Loads older pages while they have unread posts. Returns whether it is still doing so. */
 function useUnreadPages(view: ConversationSnapshot & ConversationActions): boolean {
   const [pages, setPages] = useState(0);
-  const isDue = hasBuriedPosts(view) && pages < UNREAD_PAGES_MAX;
+  const isDue = view.gap === "unread" && pages < UNREAD_PAGES_MAX;
   const loadOlder = useStableCallback(view.loadOlder);
   useEffect(() => {
     if (isDue) void loadOlder().then(() => setPages(pages + 1));

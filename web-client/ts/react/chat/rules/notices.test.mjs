@@ -58,25 +58,22 @@ test("each state of a view has its notice", () => {
 });
 
 test("a person who can write is warned of a gap, and of posts that have changed", () => {
-  const rows = [{ followsGap: true }, { followsGap: false }];
   assertStates([
-    [{ rows }, "belowGap", "open"],
+    [{ gap: "loading" }, "belowGap", "open"],
     [{ ...AWAITED, changedRows: ["a key"] }, "changedAbove awaited", "open"],
-    [{ rows, changedRows: ["a key"], isBlocked: true }, "blocked", "closed"],
+    [{ gap: "loading", changedRows: ["a key"], isBlocked: true }, "blocked", "closed"],
   ]);
 });
 
-const BURIED = { rows: [{ followsGap: true }], hasOlder: true };
-
 test("while the chat loads its unread pages, it neither warns of them nor takes a post", () => {
-  assertStates([[{ ...BURIED, isLoadingUnread: true }, "", "early"]]);
+  assertStates([[{ gap: "unread", isLoadingUnread: true }, "", "early"]]);
 });
 
 test("unread posts that only the person can load are not shown as a wait", () => {
   assertStates([
-    [BURIED, "buried", "open"],
-    [{ ...BURIED, rows: [{ followsGap: false }, { followsGap: true }] }, "belowGap", "open"],
-    [{ ...BURIED, members: [ann({ device: "unaccepted" })] }, "newDevice belowGap", "open"],
+    [{ gap: "unread" }, "buried", "open"],
+    [{ gap: "buried" }, "buried", "open"],
+    [{ gap: "hidden", members: [ann({ device: "unaccepted" })] }, "newDevice belowGap", "open"],
   ]);
 });
 

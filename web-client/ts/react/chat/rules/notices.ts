@@ -8,7 +8,6 @@ import type { Address, AgentAddress, Party } from "../../../rules/types.js";
 import { membersOf } from "../../../conversations/rules/address.js";
 import { partiesOf, partyOfMember } from "../../../conversations/rules/membership.js";
 import type { ConversationSnapshot } from "../../../conversations/rules/types.js";
-import { heldOf } from "../../../conversations/rules/unread.js";
 
 /** What the endpoint reports about a conversation, besides its view. */
 export interface Warnings {
@@ -109,12 +108,10 @@ function questions({ invitation, isBlocked, isFull }: ConversationSnapshot): Not
 /** Why her next post would get a mark. She must learn that before she writes. */
 function markWarnings(facts: ChatFacts): Notice[] {
   if (writingOf(facts) !== "open") return [];
-  const { rows, changedRows, hasOlder, members } = facts.view;
+  const { changedRows, gap } = facts.view;
   if (changedRows.length > 0) return [{ kind: "changedAbove" }];
-  // No older page closes the gap that a new device's hidden posts leave.
-  const hasHidden = heldOf(members).length > 0;
-  if (hasOlder && rows[0]?.followsGap && !hasHidden) return [{ kind: "buried" }];
-  return rows.some(({ followsGap }) => followsGap) ? [{ kind: "belowGap" }] : [];
+  if (gap === "unread" || gap === "buried") return [{ kind: "buried" }];
+  return gap === undefined ? [] : [{ kind: "belowGap" }];
 }
 
 /** Returns the notices of a chat, the most urgent first. */

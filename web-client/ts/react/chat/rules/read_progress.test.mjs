@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { hasBuriedPosts, ReadProgress } from "./read_progress.ts";
+import { ReadProgress } from "./read_progress.ts";
 
 const row = (key, fields) => ({ key, hash: `hash of ${key}`, mine: false, isUnread: false, ...fields });
 const ROWS = [row("a"), row("b", { isUnread: true }), row("c", { isUnread: true }), row("d", { mine: true })];
@@ -30,11 +30,6 @@ test("a signature needs no measuring, but a new row, a replaced text and a retur
   assert.equal(progress.isUpToDate([...ROWS, row("e")]), false);
   assert.equal(progress.isUpToDate(ROWS.with(2, row("c", { hash: "another" }))), false);
   assert.equal(progress.hide().isUpToDate(ROWS), false);
-});
-
-test("fifty fillers do not bury an unread post", () => {
-  assert.equal(hasBuriedPosts({ rows: ROWS, unread: 3, hasOlder: true }), true);
-  assert.equal(hasBuriedPosts({ rows: ROWS, unread: 2, hasOlder: true }), false);
 });
 
 test("the line stays while the person reads, moves when she returns, and goes when she answers", () => {

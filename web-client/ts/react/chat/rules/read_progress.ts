@@ -2,7 +2,7 @@
  * A post says which rows its author has seen, and a row that she has not seen must stay unread. So a chat counts a row as seen only when
  * its end has been on the screen, or lies above one that has. This file keeps that count, and places the line "New". Does no I/O.
  */
-import type { ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
+import type { Row } from "../../../conversations/rules/types.js";
 
 /** How far a person has read one conversation. Each change returns a new value, and otherwise the same one. */
 export class ReadProgress {
@@ -66,9 +66,4 @@ export class ReadProgress {
   #isSeen({ key, hash }: Row): boolean {
     return this.#seen.get(key) === hash;
   }
-}
-
-/** Whether unread posts lie above the loaded rows. Marking those rows as read would mark them too. */
-export function hasBuriedPosts({ rows, unread, hasOlder }: ConversationSnapshot): boolean {
-  return hasOlder && unread > rows.filter(({ isUnread }) => isUnread).length;
 }

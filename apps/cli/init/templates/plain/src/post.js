@@ -60,9 +60,9 @@ export function postItem(row, isChanged) {
 }
 
 /** Why her next post would get a mark. This stands at the message field, because the row may be far above it. */
-export function warningOf({ rows, hasOlder, changedRows }) {
+export function warningOf({ changedRows, gap }) {
   if (changedRows.length > 0) return "Posts above have changed. Read them again. Your next post will be marked.";
-  if (!rows.some(({ followsGap }) => followsGap)) return "";
-  const advice = hasOlder && rows[0].followsGap ? "Press “Show older posts” at the top" : "Wait for them";
+  if (!gap) return "";
+  const advice = gap === "unread" || gap === "buried" ? "Press “Show older posts” at the top" : "Wait for them";
   return `Some posts above are not shown. ${advice} before you write, or your post will be marked.`;
 }

@@ -1,0 +1,32 @@
+// Why the rows of a view have a gap.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { gapOf } from "./gap.ts";
+
+const post = (hash, author = "agent:ben") => ({ hash, author });
+const PAGE = {
+  rows: [{ followsGap: false }],
+  entries: [post("loaded")],
+  preview: [],
+  hasOlder: true,
+  hasNewer: false,
+  members: [],
+  unread: new Set(["loaded"]),
+  inbox: [post("loaded")],
+};
+const UNREAD_ABOVE = { ...PAGE, unread: new Set(["older", "loaded"]), inbox: [post("older"), post("loaded")] };
+
+test("a post in an older page is a gap before and after it is marked as read", () => {
+  assert.deepEqual([gapOf(UNREAD_ABOVE, true), gapOf(PAGE, true), gapOf(PAGE, false)], ["unread", "buried", undefined]);
+});
+
+test("no older page is offered for a preview, although its gap is above the first row", () => {
+  assert.equal(gapOf({ ...PAGE, rows: [{ followsGap: true }], preview: [post("newest")] }, false), "loading");
+});
+
+test("no older page is offered for the posts of a new device, unless it also has unread ones", () => {
+  const members = [{ agent: "agent:phone", device: "unaccepted" }];
+  const withHeld = (page) => ({ ...page, members, inbox: [post("held", "agent:phone"), ...page.inbox] });
+  assert.deepEqual([gapOf(withHeld(PAGE), true), gapOf(withHeld(UNREAD_ABOVE), true)], ["hidden", "unread"]);
+});
