@@ -128,8 +128,8 @@ export class View implements ConversationView {
     const { buried } = loaded;
     if (!loaded.hasNewer) this.#recollection.reach(read);
     // First, because the acknowledgment deletes the only other trace of that post.
-    if (buried !== undefined && this.#recollection.current.hasSkipped(loaded))
-      await this.#recollection.save((current) => current.skip(buried));
+    if (buried !== undefined && this.#recollection.current.hasBuried(loaded))
+      await this.#recollection.save((current) => current.bury(buried));
     const marking = Promise.all([
       unread.see(this.address, see),
       unread.acknowledge(this.address, acknowledge),
@@ -281,7 +281,7 @@ export class View implements ConversationView {
     this.#refreshIn(isEnded ? Infinity : Math.min(changesInMs, this.#roster.nextLookupInMs(members, awaited)));
     const invitation = invitations.get(address);
     const recollection = this.#recollection.current;
-    const belowGap = hasOlder && recollection.hasSkipped(loaded) ? rows[0] : undefined;
+    const belowGap = hasOlder && recollection.hasBuried(loaded) ? rows[0] : undefined;
     return {
       isLoading: false,
       error: undefined,

@@ -60,7 +60,7 @@ test("her post names a post whose row has gone, unless its digest has that one",
 });
 
 test("an answer forgets only what it has admitted", () => {
-  const before = visit("| b1 c1 | d1", "b1' | c1").skip("a0");
+  const before = visit("| b1 c1 | d1", "b1' | c1").bury("a0");
   const doubts = doubtsOn("b1' | c1", before);
   assert.deepEqual(before.answer(doubts).notes, visit("b1' | c1").notes);
   assert.deepEqual(show(before, "b1' c1'").answer(doubts).changed, ["c c1"]);
@@ -68,20 +68,20 @@ test("an answer forgets only what it has admitted", () => {
 
 test("a buried post is a gap until it is loaded, also once it is marked as read", () => {
   const empty = new Recollection();
-  assert.equal(empty.hasSkipped({ rows: [{ mine: false }], buried: "b1" }), true);
-  assert.equal(empty.hasSkipped({ rows: [{ mine: true, marks: [] }], buried: "b1" }), false);
+  assert.equal(empty.hasBuried({ rows: [{ mine: false }], buried: "b1" }), true);
+  assert.equal(empty.hasBuried({ rows: [{ mine: true, marks: [] }], buried: "b1" }), false);
   const hasGap = (screen) =>
     empty
-      .skip("b1")
-      .skip("b2")
+      .bury("b1")
+      .bury("b2")
       .reach(new Set(screen.split(" ")))
-      .hasSkipped({ rows: [{ mine: true }] });
+      .hasBuried({ rows: [{ mine: true }] });
   assert.deepEqual(["b2 b3", "b1 b2 b3"].map(hasGap), [true, false]);
 });
 
 test("her own post hides no buried one if she wrote it without seeing the posts above the page", () => {
   const hasGap = (mark) =>
-    new Recollection().hasSkipped({ rows: [{ entry: { position: 9 } }, { mine: true, marks: [mark] }], buried: "b1" });
+    new Recollection().hasBuried({ rows: [{ entry: { position: 9 } }, { mine: true, marks: [mark] }], buried: "b1" });
   assert.deepEqual([{ kind: "crossed", first: 9 }, { kind: "unchecked" }].map(hasGap), [true, true]);
   assert.deepEqual([{ kind: "crossed", first: 10 }, { kind: "other-posts" }].map(hasGap), [false, false]);
 });

@@ -44,7 +44,7 @@ export type Note =
   /** An invitation has shown this excerpt of its first post. */
   | { readonly kind: "invitation"; readonly text: string }
   /** This post was marked as read without having had a row. */
-  | { readonly kind: "skipped"; readonly hash: string };
+  | { readonly kind: "buried"; readonly hash: string };
 
 /** The end of a conversation, as a view is about to show it. */
 export interface Tail<P = PostIdentity> {
@@ -68,7 +68,7 @@ export interface Doubts {
   /** The hashes of the uncertified posts that had a row, and have none now. They may still come. */
   readonly absent: readonly string[];
   /** Whether posts above the rows were never shown. */
-  readonly hasSkipped: boolean;
+  readonly hasBuried: boolean;
 }
 
 const isSequence = (note: Note): note is Sequence => "posts" in note;
@@ -162,8 +162,8 @@ export class Recollection {
   }
 
   /** Whether posts above the rows were never shown. */
-  hasSkipped({ rows, buried }: Loaded): boolean {
-    if (this.notes.some((note) => note.kind === "skipped" && !rows.some(({ hash }) => hash === note.hash))) return true;
+  hasBuried({ rows, buried }: Loaded): boolean {
+    if (this.notes.some((note) => note.kind === "buried" && !rows.some(({ hash }) => hash === note.hash))) return true;
     // In an app that marks nothing as read, every old post is unread. Her own post shows that she has been there since.
     return buried !== undefined && !hasAnswerToOlder(rows);
   }
@@ -171,7 +171,7 @@ export class Recollection {
   doubtsAbout(loaded: Loaded): Doubts {
     const present = new Set(loaded.rows.map(({ hash }) => hash));
     const absent = this.uncertified.filter((hash) => !present.has(hash));
-    return { changed: this.changed, absent, hasSkipped: this.hasSkipped(loaded) };
+    return { changed: this.changed, absent, hasBuried: this.hasBuried(loaded) };
   }
 
   /** Compares the next certified posts, which begin at `start`. */
@@ -213,14 +213,14 @@ export class Recollection {
   }
 
   /** Notes the oldest post that is marked as read without a row. Whoever loads an earlier such post also loads this one. */
-  skip(hash: string): Recollection {
-    if (this.notes.some(({ kind }) => kind === "skipped")) return this;
-    return new Recollection([...this.notes, { kind: "skipped", hash }]);
+  bury(hash: string): Recollection {
+    if (this.notes.some(({ kind }) => kind === "buried")) return this;
+    return new Recollection([...this.notes, { kind: "buried", hash }]);
   }
 
   /** She has asked for the rows with these hashes, or has read them. It is not enough that some tab has them loaded. */
   reach(hashes: ReadonlySet<string>): Recollection {
-    return new Recollection(this.notes.filter((note) => note.kind !== "skipped" || !hashes.has(note.hash)));
+    return new Recollection(this.notes.filter((note) => note.kind !== "buried" || !hashes.has(note.hash)));
   }
 
   /** Notes the excerpt that an invitation shows. Two are enough, because no post can match both. */
@@ -242,7 +242,7 @@ export class Recollection {
       if (isSequence(note)) return hashesOf(note).some((hash) => absent.has(hash));
       return note.kind === "changed"
         ? admitted.changed.includes(note.key)
-        : note.kind === "skipped" && admitted.hasSkipped;
+        : note.kind === "buried" && admitted.hasBuried;
     };
     return new Recollection(this.notes.filter((note) => !isAdmitted(note)));
   }

@@ -38,10 +38,10 @@ export function contextOfLater(
 /** What a post must admit, if its author may remember other posts than its `shown` rows. */
 export function contextOfDoubts(
   shown: readonly Row[],
-  { changed, absent, hasSkipped }: Doubts,
+  { changed, absent, hasBuried }: Doubts,
 ): Pick<PostContext, "otherPosts" | "meanwhile"> | undefined {
   // She may mean either version of a changed post. With the digest of one, its author could have that one certified.
-  if (changed.length > 0 || hasSkipped) return { otherPosts: true };
+  if (changed.length > 0 || hasBuried) return { otherPosts: true };
   const named = new Set(shown.map(({ hash }) => hash));
   const meanwhile = absent.findLast((hash) => !named.has(hash));
   return meanwhile === undefined ? undefined : { meanwhile };
