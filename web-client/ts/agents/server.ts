@@ -17,7 +17,7 @@ import { abortable, linkedController } from "../rules/util/abort.js";
 import type { PostReader } from "../endpoint/posts/reader.js";
 import { userOfKey } from "../users/directory.js";
 import type { Judge } from "../users/judge.js";
-import { Gaps } from "./gaps.js";
+import { Gaps } from "./skipped_posts.js";
 import { Replier } from "./reply.js";
 import { type Job, type Rank, type MessageStep, FairScheduler } from "./rules/fair_scheduler.js";
 import type { MessageHandler, ServeEvent, ServeOptions } from "./types.js";

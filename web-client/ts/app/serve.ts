@@ -7,7 +7,7 @@ import { invalidOptions } from "../rules/errors.js";
 import type { Delivery } from "../rules/types.js";
 import { optionCheck } from "../rules/util/options.js";
 import { partsOf } from "./parts.js";
-import { Gaps } from "../agents/gaps.js";
+import { Gaps } from "../agents/skipped_posts.js";
 import { Server } from "../agents/server.js";
 import type { MessageHandler, ServeOptions } from "../agents/types.js";
 
