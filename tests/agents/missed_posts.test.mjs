@@ -64,7 +64,7 @@ for (const [reply, handler] of Object.entries({
     await say(ben, bot, "Do you accept?");
     await serveOne(bot, handler);
     assert.deepEqual(await marksAt(2, bot, ben), ["crossed"]);
-    assert.deepEqual(await bot.values.list("conversations/gap/"), []);
+    assert.deepEqual(await bot.values.list("conversations/skipped/"), []);
   });
 
 test("a reply is marked below a post that a command has dropped during a suspension", async (t) => {
@@ -101,9 +101,9 @@ test("the skipped posts of a conversation take one value, which `forget` deletes
   await bot.block(ben.address);
   await serveOne(bot);
   await serveOne(bot);
-  assert.equal((await bot.values.list("conversations/gap/")).length, 1);
+  assert.equal((await bot.values.list("conversations/skipped/")).length, 1);
   await bot.forget(ben.address);
-  assert.deepEqual(await bot.values.list("conversations/gap/"), []);
+  assert.deepEqual(await bot.values.list("conversations/skipped/"), []);
 });
 
 test("a held post of a forgotten conversation ends without a failure or a value", async (t) => {
@@ -115,7 +115,7 @@ test("a held post of a forgotten conversation ends without a failure or a value"
   await held.promise;
   await bot.forget(ben.address);
   assert.equal((await ended.promise).kind, "acknowledged");
-  assert.deepEqual(await bot.values.list("conversations/gap/"), []);
+  assert.deepEqual(await bot.values.list("conversations/skipped/"), []);
 });
 
 test("`send` does not claim a post whose program could not be started", async (t) => {

@@ -38,7 +38,7 @@ export class Replier {
     this.#state = reply === undefined ? "none" : "unsent";
   }
 
-  get hasAdmittedGap(): boolean {
+  get hasAdmittedSkipping(): boolean {
     return this.#after !== this.#message.hash && this.#state === "stored";
   }
 

@@ -17,7 +17,7 @@ import { abortable, linkedController } from "../rules/util/abort.js";
 import type { PostReader } from "../endpoint/posts/reader.js";
 import { userOfKey } from "../users/directory.js";
 import type { Judge } from "../users/judge.js";
-import { Gaps } from "./skipped_posts.js";
+import type { SkippedPosts } from "./skipped_posts.js";
 import { Replier } from "./reply.js";
 import { type Job, type Rank, type MessageStep, FairScheduler } from "./rules/fair_scheduler.js";
 import type { MessageHandler, ServeEvent, ServeOptions } from "./types.js";
@@ -39,6 +39,7 @@ interface ServerParts {
   readonly endpoint: Endpoint;
   readonly judge: Judge;
   readonly reader: PostReader;
+  readonly skipped: SkippedPosts;
 }
 
 /** The internal options that only an `AgentObject` sets. */
@@ -77,7 +78,7 @@ export class Server {
   readonly #endpoint: Endpoint;
   readonly #judge: Judge;
   readonly #reader: PostReader;
-  readonly #gaps: Gaps;
+  readonly #skipped: SkippedPosts;
   /** The conversations in which a reply waits, because they have too many uncertified posts. */
   readonly #full = new Set<string>();
   readonly #handler: MessageHandler;
@@ -88,11 +89,15 @@ export class Server {
   readonly #running = new Set<Promise<void>>();
   #cancelRetry = (): void => undefined;
 
-  constructor({ endpoint, judge, reader }: ServerParts, handler: MessageHandler, options: ServeOptions & Hosting) {
+  constructor(
+    { endpoint, judge, reader, skipped }: ServerParts,
+    handler: MessageHandler,
+    options: ServeOptions & Hosting,
+  ) {
     this.#endpoint = endpoint;
     this.#judge = judge;
     this.#reader = reader;
-    this.#gaps = new Gaps(endpoint);
+    this.#skipped = skipped;
     this.#handler = handler;
     this.#options = options;
     this.#scheduler = new FairScheduler(options.concurrency ?? 1, options.firstRetryMs ?? FIRST_RETRY_MS);
@@ -221,7 +226,7 @@ export class Server {
 
   /** Ends a message that the handler will never get. */
   async #skip(work: Work): Promise<Next> {
-    await this.#gaps.open(work.conversation, postOf(work));
+    await this.#skipped.add(work.conversation, postOf(work));
     return "finish";
   }
 
@@ -237,7 +242,7 @@ export class Server {
     if (stored !== undefined && stored.device !== "ok") return "check";
 
     const overtaken = this.#scheduler.firstOvertakenBy(work);
-    const after = await this.#gaps.afterOf(message, overtaken && postOf(overtaken));
+    const after = await this.#skipped.afterOf(message, overtaken && postOf(overtaken));
     endpoint.log.debug("handler called", { conversation: message.address, post: work.post });
     const reply = await this.#withTimeout(async (signal) => this.#handler(message, { id, from, standing, signal }));
     work.replier = new Replier(endpoint, message, reply, after);
@@ -270,7 +275,7 @@ export class Server {
         "hold-for-device",
       );
     }
-    if (replier?.hasAdmittedGap) await this.#gaps.close(work.conversation, postOf(work));
+    if (replier?.hasAdmittedSkipping) await this.#skipped.clearAbove(work.conversation, postOf(work));
     await this.#reader.acknowledge([id]);
     return "done";
   }

@@ -5,6 +5,7 @@
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { invalidOptions } from "../rules/errors.js";
+import { SkippedPosts } from "../agents/skipped_posts.js";
 import { Catalog } from "../conversations/catalog.js";
 import { Changes } from "../conversations/changes.js";
 import { People } from "../conversations/people.js";
@@ -22,6 +23,7 @@ export interface ClientParts {
   readonly directory: Directory;
   readonly judge: Judge;
   readonly reader: PostReader;
+  readonly skipped: SkippedPosts;
   readonly views: Views;
 }
 
@@ -48,15 +50,29 @@ function startParts(endpoint: Endpoint): ClientParts {
   const directory = new Directory(endpoint, cache, closed);
   const judge = new Judge(endpoint, directory, cache);
 
+  // A cache of its own, so that a long list of conversations evicts nothing that the judge needs.
+  const values = new ValueCache(endpoint);
+  const skipped = new SkippedPosts(endpoint, values);
+  const recollectionChanges = new Changes();
   const changes = new Changes();
   const catalog = new Catalog(endpoint, changes);
   const people = new People(endpoint, directory, judge, changes);
-  const unread = new Unread(endpoint, reader, changes);
-  const sources = sourcesOf({ endpoint, changes, catalog, people, unread });
-  const views = new Views({ endpoint, directory, changes, catalog, sources, people, unread, closed });
+  const unread = new Unread(endpoint, reader, changes, values);
+  const sources = sourcesOf({ endpoint, changes, catalog, people, unread, values });
+  const views = new Views({
+    endpoint,
+    directory,
+    changes,
+    recollectionChanges,
+    catalog,
+    sources,
+    people,
+    unread,
+    closed,
+  });
 
   void endpoint.closed.then(() => closing.abort());
   people.start();
   views.start();
-  return { endpoint, directory, judge, reader, views };
+  return { endpoint, directory, judge, reader, skipped, views };
 }

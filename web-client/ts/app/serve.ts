@@ -7,7 +7,6 @@ import { invalidOptions } from "../rules/errors.js";
 import type { Delivery } from "../rules/types.js";
 import { optionCheck } from "../rules/util/options.js";
 import { partsOf } from "./parts.js";
-import { Gaps } from "../agents/skipped_posts.js";
 import { Server } from "../agents/server.js";
 import type { MessageHandler, ServeOptions } from "../agents/types.js";
 
@@ -59,6 +58,7 @@ export async function serve(endpoint: Endpoint, handler: MessageHandler, options
  * @throws {@link client!ConclaveError ConclaveError} if the endpoint fails.
  */
 export async function skipMessage(endpoint: Endpoint, delivery: Delivery): Promise<void> {
-  await new Gaps(endpoint).open(delivery.message.address, delivery.message);
-  await partsOf(endpoint).reader.acknowledge([delivery.id]);
+  const { skipped, reader } = partsOf(endpoint);
+  await skipped.add(delivery.message.address, delivery.message);
+  await reader.acknowledge([delivery.id]);
 }

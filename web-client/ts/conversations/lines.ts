@@ -7,7 +7,7 @@ import { excerptOf } from "../rules/display/excerpt.js";
 import type { Address } from "../rules/types.js";
 import { CoalescingTask } from "../rules/util/coalescing_task.js";
 import { inParallel } from "../rules/util/in_parallel.js";
-import { LATEST, latestKey } from "../rules/conversation_keys.js";
+import { LATEST } from "../rules/conversation_keys.js";
 import type { Listing } from "./catalog.js";
 import type { Affected, HistoryChange } from "./changes.js";
 import { ConversationLoader, type LoadedPage } from "./loader.js";
@@ -23,6 +23,7 @@ import {
 } from "./rules/list.js";
 import { isOwn, partiesOf } from "./rules/membership.js";
 import type { ConversationSummary, RowHeader } from "./rules/types.js";
+import { valueKey } from "./rules/value_key.js";
 import type { Services } from "./services.js";
 import type { Source } from "./source.js";
 
@@ -101,7 +102,7 @@ export class Lines {
     for (const address of this.#lines.keys()) if (!addresses.has(address)) this.#lines.delete(address);
     for (const address of addresses) {
       if (this.#lines.has(address)) continue;
-      const latest = stored.get(latestKey(address));
+      const latest = stored.get(valueKey(LATEST, address));
       const line = new Line(this.#services, source, address, latest);
       if (busy.has(address) || (latest?.posts ?? 0) !== (posts.get(address) ?? 0)) line.invalidate();
       this.#lines.set(address, line);

@@ -5,11 +5,12 @@
 import { excerptText } from "../rules/display/excerpt.js";
 import type { Address, AgentAddress, HistoryEntry } from "../rules/types.js";
 import { CoalescingTask } from "../rules/util/coalescing_task.js";
-import { recollectionKey } from "../rules/conversation_keys.js";
+import { RECOLLECTION } from "../rules/conversation_keys.js";
 import { only } from "./changes.js";
 import type { LoadedConversation } from "./loader.js";
 import { type Note, Recollection, type Tail } from "./rules/recollection.js";
 import type { Row } from "./rules/types.js";
+import { valueKey } from "./rules/value_key.js";
 import type { Services } from "./services.js";
 
 const WRITE_DELAY_MS = 1_000;
@@ -135,7 +136,7 @@ export class RecollectionStore {
   }
 
   async #write(): Promise<void> {
-    const { endpoint, changes } = this.#services;
+    const { endpoint, recollectionChanges } = this.#services;
     this.#stopTimer();
     if (!this.#isDirty) return;
     // `Endpoint.forget` must leave nothing behind.
@@ -144,17 +145,17 @@ export class RecollectionStore {
     const wanted = this.#current;
     this.#isWriting = true;
     try {
-      const written = await endpoint.values.update<Note[]>(recollectionKey(this.#address), (stored) => {
+      const written = await endpoint.values.update<Note[]>(valueKey(RECOLLECTION, this.#address), (stored) => {
         const { notes } = new Recollection(stored).merge(before, wanted);
         return notes.length > 0 ? notes : undefined;
       });
       this.#takeStored(written, wanted);
       // Another tab's `forget` can overtake this write.
-      if (written && (await this.#isForgotten())) await endpoint.values.delete(recollectionKey(this.#address));
+      if (written && (await this.#isForgotten())) await endpoint.values.delete(valueKey(RECOLLECTION, this.#address));
     } finally {
       this.#isWriting = false;
     }
     // The view may have to show another tab's notes.
-    changes.report(only(this.#address));
+    recollectionChanges.report(only(this.#address));
   }
 }

@@ -15,6 +15,8 @@ export interface Services {
   readonly directory: Directory;
   /** Tells the views which conversations to read again. */
   readonly changes: Changes;
+  /** The same for a write of a recollection, which no list shows. */
+  readonly recollectionChanges: Changes;
   /** The endpoint's conversations, invitations and blocks. */
   readonly catalog: Catalog;
   /** Where rows come from, during the store's check and after it. */

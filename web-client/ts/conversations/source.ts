@@ -7,9 +7,9 @@ import type { HistoryPage } from "../endpoint/history/history.js";
 import type { EarlyStore } from "../endpoint/opening/early_client.js";
 import type { Address } from "../rules/types.js";
 import { PromiseCache } from "../rules/util/promise_cache.js";
-import { latestKey, recollectionKey } from "../rules/conversation_keys.js";
+import { LATEST, RECOLLECTION } from "../rules/conversation_keys.js";
 import type { DeviceCheck } from "../users/rules/judgement.js";
-import { ValueCache } from "../users/value_cache.js";
+import type { ValueCache } from "../users/value_cache.js";
 import type { Catalog, Listing } from "./catalog.js";
 import type { Changes } from "./changes.js";
 import type { People } from "./people.js";
@@ -17,6 +17,7 @@ import type { Latest } from "./rules/list.js";
 import type { Note } from "./rules/recollection.js";
 import type { ShownPost } from "./rules/rows.js";
 import type { ReadMarks } from "./rules/unread.js";
+import { valueKey } from "./rules/value_key.js";
 import type { Unacknowledged, Unread } from "./unread.js";
 
 /** For how many conversations the answer of `end` is kept. */
@@ -58,6 +59,7 @@ interface Parts {
   readonly catalog: Catalog;
   readonly people: People;
   readonly unread: Unread;
+  readonly values: ValueCache;
 }
 
 export function sourcesOf(parts: Parts): Sources {
@@ -71,8 +73,7 @@ export function sourcesOf(parts: Parts): Sources {
   };
 }
 
-function completeSource({ endpoint, changes, catalog, people, unread }: Parts): Source {
-  const values = new ValueCache(endpoint);
+function completeSource({ endpoint, changes, catalog, people, unread, values }: Parts): Source {
   const ends = new PromiseCache<Address, Excerpt>(ENDS_MAX);
   changes.watch((affected, change) => change && ends.invalidate(affected));
   const history: Source["history"] = async (address, after, limit) => {
@@ -88,9 +89,9 @@ function completeSource({ endpoint, changes, catalog, people, unread }: Parts): 
     history,
     end: (address, after, limit) => ends.get(address, () => history(address, after, limit)),
     marksOf: (address, hasPending) => unread.marksOf(address, hasPending),
-    notesOn: async (address) => (await values.get<Note[]>(recollectionKey(address))) ?? [],
+    notesOn: async (address) => (await values.get<Note[]>(valueKey(RECOLLECTION, address))) ?? [],
     check: (address, posts) => people.check(address, posts),
-    storePosition: (address, change) => endpoint.values.update(latestKey(address), change),
+    storePosition: (address, change) => endpoint.values.update(valueKey(LATEST, address), change),
   };
 }
 

@@ -12,19 +12,18 @@ import type { Address } from "../rules/types.js";
 import { CoalescingTask } from "../rules/util/coalescing_task.js";
 import { Deferred } from "../rules/util/deferred.js";
 import { KeyedQueue } from "../rules/util/keyed_queue.js";
-import { PromiseCache } from "../rules/util/promise_cache.js";
-import { SEEN, seenKey } from "../rules/conversation_keys.js";
+import { SEEN } from "../rules/conversation_keys.js";
 import type { InboxCursor, PostReader } from "../endpoint/posts/reader.js";
-import { ALL, type Changes, only } from "./changes.js";
+import type { ValueCache } from "../users/value_cache.js";
+import { type Changes, only } from "./changes.js";
 import { uncertifiedIn } from "./rules/rows.js";
 import type { Arrival, ReadMarks } from "./rules/unread.js";
+import { valueKey } from "./rules/value_key.js";
 
 /** The most hashes that are stored for one conversation. */
 const SEEN_MAX = 2_048;
 /** The newest hashes are always kept, because another tab may know of posts that this one does not. */
 const SEEN_KEPT = 8;
-/** For how many conversations the stored hashes are cached. */
-const SEEN_CACHED = 32;
 /** How long a read post that is being certified may take before its hash is stored. */
 const CERTIFYING_MS = 1_000;
 
@@ -38,10 +37,10 @@ export class Unread {
   readonly #endpoint: Endpoint;
   readonly #reader: PostReader;
   readonly #changes: Changes;
+  readonly #values: ValueCache;
   readonly #reads = new CoalescingTask(() => this.#readInbox());
   /** Each write causes a read, and a read may acknowledge. Side by side, the writes of a conversation would repeat each other's calls. */
   readonly #writes = new KeyedQueue<Address>();
-  readonly #seen = new PromiseCache<Address, ReadonlySet<string>>(SEEN_CACHED);
   /** The hashes of each running call of `see`. They count as read in this tab already. */
   readonly #seeing = new Set<readonly string[]>();
   /** Whether the last call of `see` has failed. A page marks what it shows as unread, so showing the next as read early would loop. */
@@ -50,10 +49,11 @@ export class Unread {
   /** The read of the inbox since which every new delivery has come as an event. */
   #latestRead: Promise<InboxIndex> | undefined;
 
-  constructor(endpoint: Endpoint, reader: PostReader, changes: Changes) {
+  constructor(endpoint: Endpoint, reader: PostReader, changes: Changes, values: ValueCache) {
     this.#endpoint = endpoint;
     this.#reader = reader;
     this.#changes = changes;
+    this.#values = values;
     this.#index = new InboxIndex(reader.cursor());
   }
 
@@ -62,15 +62,9 @@ export class Unread {
     if (event.kind === "view" && event.stored === "delivery" && !(this.#latestRead && this.#index.append(event)))
       this.invalidate();
     if (event.kind === "acknowledgment") this.#remove(event.ids);
-    if (event.kind === "value" && event.key.startsWith(SEEN)) {
-      const affected = (address: Address): boolean => seenKey(address) === event.key;
-      this.#seen.invalidate(affected);
-      this.#changes.report(affected);
-    }
-    if (event.kind === "missed") {
-      this.#seen.invalidate(ALL);
-      this.#index = new InboxIndex(this.#reader.cursor());
-    }
+    if (event.kind === "value" && event.key.startsWith(SEEN))
+      this.#changes.report((address) => valueKey(SEEN, address) === event.key);
+    if (event.kind === "missed") this.#index = new InboxIndex(this.#reader.cursor());
   }
 
   /** The inbox may have new deliveries. */
@@ -141,15 +135,15 @@ export class Unread {
     const announced = uncertified.filter(isRead).map(({ hash }) => hash);
     const open = new Set([...uncertified, ...deliveries].map(({ hash }) => hash));
     if (announced.length > 0)
-      await this.#endpoint.values.update<string[]>(seenKey(address), (seen = []) => {
+      await this.#endpoint.values.update<string[]>(valueKey(SEEN, address), (seen = []) => {
         const needed = seen.filter((hash, at) => open.has(hash) || at >= seen.length - SEEN_KEPT);
         return [...new Set([...needed, ...announced])].slice(-SEEN_MAX);
       });
     await this.#acknowledge(deliveries.filter(isRead));
   }
 
-  #seenIn(address: Address): Promise<ReadonlySet<string>> {
-    return this.#seen.get(address, async () => new Set(await this.#endpoint.values.get<string[]>(seenKey(address))));
+  async #seenIn(address: Address): Promise<ReadonlySet<string>> {
+    return new Set(await this.#values.get<string[]>(valueKey(SEEN, address)));
   }
 
   async #acknowledgeSeen(address: Address): Promise<void> {

@@ -235,7 +235,7 @@ export class View implements ConversationView {
   }
 
   #watch(refresh: () => void): () => void {
-    const { changes, closed } = this.#services;
+    const { changes, recollectionChanges, closed } = this.#services;
     const cancelTimer = (): void => this.#cancelTimer?.();
     this.#loader.take("unknown");
     this.#grace.reset();
@@ -244,9 +244,11 @@ export class View implements ConversationView {
       this.#loader.take(change);
       refresh();
     });
+    const stopRecollection = recollectionChanges.watch((affected) => affected(this.address) && refresh());
     closed.addEventListener("abort", cancelTimer);
     return () => {
       stop();
+      stopRecollection();
       this.#loader.take("unknown");
       closed.removeEventListener("abort", cancelTimer);
       cancelTimer();

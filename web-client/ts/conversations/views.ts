@@ -5,13 +5,14 @@
  */
 import type { EndpointEvent } from "../rules/events.js";
 import type { Address, AgentAddress } from "../rules/types.js";
-import { RECOLLECTION, recollectionKey } from "../rules/conversation_keys.js";
+import { RECOLLECTION } from "../rules/conversation_keys.js";
 import { type Affected, ALL, only } from "./changes.js";
 import { Lines } from "./lines.js";
 import { List } from "./list.js";
 import { addressesOf } from "./rules/address.js";
 import { omitsDevice } from "./rules/membership.js";
 import type { BlockedConversation } from "./rules/types.js";
+import { valueKey } from "./rules/value_key.js";
 import type { Services } from "./services.js";
 import { View } from "./view.js";
 
@@ -19,7 +20,7 @@ import { View } from "./view.js";
 const IDLE_VIEWS_MAX = 32;
 const LISTS_MAX = 8;
 
-/** The conversations whose recollection, or whose state in `Endpoint.state`, an event changes. */
+/** The conversations whose state in `Endpoint.state` an event changes. */
 function affectedBy(event: EndpointEvent): Affected | undefined {
   switch (event.kind) {
     case "post":
@@ -28,8 +29,6 @@ function affectedBy(event: EndpointEvent): Affected | undefined {
     case "recovery":
     case "stall":
       return only(event.address);
-    case "value":
-      return event.key.startsWith(RECOLLECTION) ? (address) => recollectionKey(address) === event.key : undefined;
     case "connection":
       return event.isRetired && ALL;
     case "missed":
@@ -95,10 +94,12 @@ export class Views {
   }
 
   #take(event: EndpointEvent): void {
-    const { catalog, people, unread, changes } = this.#services;
+    const { catalog, people, unread, changes, recollectionChanges } = this.#services;
     catalog.take(event);
     people.take(event);
     unread.take(event);
+    if (event.kind === "value" && event.key.startsWith(RECOLLECTION))
+      recollectionChanges.report((address) => valueKey(RECOLLECTION, address) === event.key);
     const affected = affectedBy(event);
     if (affected !== undefined) changes.report(affected, event.kind === "missed" ? "unknown" : undefined);
   }

@@ -583,7 +583,7 @@ export class Endpoint {
 
   async #forget(agent: AgentAddress, { bars }: { readonly bars: boolean }): Promise<void> {
     await this.#client.call("forget", [String(agent), bars]);
-    for (const key of await allKeysOf(agent)) await this.values.delete(key);
+    for (const key of allKeysOf(agent)) await this.values.delete(key);
   }
 
   /**

@@ -1,9 +1,8 @@
 /**
  * Views and `serve` store entries for each conversation in `Endpoint.values`. `Endpoint.forget` must delete them, and cannot import that
- * code. So their keys are here.
+ * code. So the prefixes of their keys are here. `conversations/rules/value_key.ts` makes the key of any conversation.
  */
-import { addressHash } from "./address_hash.js";
-import type { Address } from "./types.js";
+import type { AgentAddress } from "./types.js";
 
 /** The hashes of the posts that were read before they were certified. */
 export const SEEN = "conversations/seen/";
@@ -11,17 +10,11 @@ export const SEEN = "conversations/seen/";
 export const RECOLLECTION = "conversations/shown/";
 /** The conversation's position in the list: a `Latest`. */
 export const LATEST = "conversations/latest/";
+/** The range of the posts that `serve` has skipped. */
+export const SKIPPED = "conversations/skipped/";
 
-/** The address of a large group is longer than a key may be. Two groups that share a key share these values, which can misplace them in the list, or mark a post needlessly. */
-const shortened = (address: Address): string => address.slice(0, 1_000);
+const PREFIXES = [SEEN, RECOLLECTION, LATEST, SKIPPED] as const;
+export type KeyPrefix = (typeof PREFIXES)[number];
 
-export const seenKey = (address: Address): string => SEEN + shortened(address);
-export const recollectionKey = (address: Address): string => RECOLLECTION + shortened(address);
-export const latestKey = (address: Address): string => LATEST + shortened(address);
-
-/** The posts that `serve` has skipped: a `Gap`. */
-export const gapKey = async (address: Address): Promise<string> => `conversations/gap/${await addressHash(address)}`;
-
-export async function allKeysOf(address: Address): Promise<string[]> {
-  return [seenKey(address), recollectionKey(address), latestKey(address), await gapKey(address)];
-}
+/** An agent's address always fits into a key, so the main entry point needs no hash function. */
+export const allKeysOf = (agent: AgentAddress): string[] => PREFIXES.map((prefix) => prefix + agent);
