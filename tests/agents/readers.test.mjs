@@ -8,10 +8,12 @@ import { after, before, test } from "node:test";
 import { build } from "esbuild";
 import { Window } from "happy-dom";
 import { createElement } from "react";
+import { flushSync } from "react-dom";
 import { createRoot } from "react-dom/client";
 import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
 import { conversation, listDevices, retireDevice } from "../../target/client-package/dist/app.js";
 import { Chat, ConclaveProvider, ConversationList } from "../../target/client-package/dist/react.js";
+import { useLastingGap } from "../../target/client-package/dist/react/chat/use_lasting_gap.js";
 import { checkExport, reportText } from "../../target/client-package/dist/verify.js";
 import { DELAYED, Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { AGENT } from "../support/machine.mjs";
@@ -285,6 +287,48 @@ test("the chat draws a line in place of a hidden post, and warns before she writ
     (page) => page.querySelector("[data-kind=belowGap]") && page,
   );
   assert.match(chat.querySelector(".conclave-gap + .conclave-post").textContent, /Who is there/);
+});
+
+test("the chat warns of posts that still load only if that lasts", async (t) => {
+  const page = document.createElement("div");
+  const app = createRoot(page);
+  t.after(() => app.unmount());
+  const Warning = (view) => useLastingGap(view);
+  const shownAtOnce = (gap) => {
+    flushSync(() => app.render(createElement(Warning, { gap })));
+    return page.textContent;
+  };
+  assert.equal(shownAtOnce("loading"), "");
+  await until("the warning", () => page.textContent === "loading");
+  assert.deepEqual(["hidden", "loading"].map(shownAtOnce), ["hidden", ""]);
+});
+
+test("the chat's button loads a buried post, and its warning goes", async (t) => {
+  await using cem = await Endpoint.open({
+    url: deployment.url,
+    name: "cem",
+    store: ":memory:",
+    credential: PROGRAM_KEY,
+  });
+  for (const text of ["A correction", "A clause", "Do you accept?"]) await cem.send(ann.address, text);
+  await until("the posts", async () =>
+    (await ann.conversations()).some(({ address, posts }) => address === cem.address && posts === 3),
+  );
+  t.mock.property(ann, "limits", { ...ann.limits, rowsPerPage: 2 });
+  const view = conversation(ann, cem.address);
+  await until("three unread posts", async () => (await view.load()).unread === 3);
+  assert.equal(view.get().gap, "unread");
+  await view.markRead();
+  assert.equal((await view.load()).gap, "buried");
+  let before;
+  const chat = await rendered(Chat, { address: cem.address }, (page) => {
+    const button = page.querySelector("[data-kind=buried] button");
+    if (button === null) return before && page;
+    before ??= page.textContent;
+    return button.click();
+  });
+  assert.doesNotMatch(before, /A correction/);
+  assert.match(chat.textContent, /A correction/);
 });
 
 test("the plain starter points out a changed row, and says at its field why a post would be marked", async () => {

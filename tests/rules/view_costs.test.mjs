@@ -5,7 +5,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { conversation, conversations } from "../../web-client/ts/app/conversations.ts";
 import { serve } from "../../web-client/ts/app/serve.ts";
-import { SEEN } from "../../web-client/ts/rules/conversation_keys.ts";
+import { ConversationLoader } from "../../web-client/ts/conversations/loader.ts";
+import { RECOLLECTION, SEEN } from "../../web-client/ts/rules/conversation_keys.ts";
 import { SOON } from "../support/year/checkers.mjs";
 import { Engine } from "../support/year/engine.mjs";
 import { identityOf, seedCrypto } from "../support/year/identity.mjs";
@@ -194,4 +195,62 @@ test("a page reads 300 unread posts from the inbox with five calls, and marks th
   assert.deepEqual([verifiedPosts, history, peekPage, acknowledge], [50, 1, 5, 1]);
   assert.equal(counts.size, 2, "the page draws no countdown");
   assert.equal(page.list.get().conversations[0].unread, 0);
+});
+
+test("serve reads a conversation's skipped posts only for its first message", async () => {
+  const { world, engine, authors, post } = await readerWith(1);
+  const process = new Process(engine);
+  const call = process.call.bind(process);
+  let reads = 0;
+  process.call = (operation, ...rest) => {
+    if (operation === "readValue" && rest[0][0].startsWith("conversations/")) reads += 1;
+    return call(operation, ...rest);
+  };
+  void serve(process.endpoint, () => "pong");
+  for (const text of ["one", "two", "three"]) void post(authors[0], text);
+  await world.pass(SOON);
+  assert.deepEqual([engine.storedAt(authors[0].endpoint.address).certified, reads], [8, 1]);
+});
+
+test("another tab's note reaches the view, and the list reads no line for it", async (t) => {
+  const { world, engine, authors } = await readerWith(1);
+  const { view } = openPage(engine, authors[0]);
+  await world.pass(SOON);
+  const { mock } = t.mock.method(ConversationLoader.prototype, "readHeaders");
+  void new Process(engine).endpoint.values.put(RECOLLECTION + view.address, [{ kind: "changed", key: "a key" }]);
+  await world.pass(SOON);
+  assert.deepEqual([view.get().changedRows, mock.callCount()], [["a key"], 0]);
+});
+
+test("a reopened view has its rows at once, unless they are out of date", async () => {
+  const { world, engine, authors, post } = await readerWith(2);
+  const { endpoint } = new Process(engine);
+  const open = () => authors.map((author) => conversation(endpoint, author.endpoint.address));
+  const subscriptions = open().map((view) => view.subscribe(() => undefined));
+  await world.pass(SOON);
+  for (const unsubscribe of subscriptions) unsubscribe();
+  void post(authors[0], "news");
+  await world.pass(SOON);
+  const [changed, unchanged] = open().map((view) => view.get());
+  assert.deepEqual([changed.isLoading, changed.rows.length, unchanged.rows.length], [true, 0, 2]);
+});
+
+test("a view asks again for an invitation's first post, ever more seldom, and only while it is open", async (t) => {
+  const { world, engine } = await readerWith(0);
+  const { endpoint } = new Process(engine);
+  const from = new Engine(world, identityOf("stranger")).address;
+  const preview = t.mock.fn(async () => null);
+  const invitation = { address: from, from, members: [from, endpoint.address], isWaiting: true, preview };
+  t.mock.method(endpoint, "invitations", async () => [invitation]);
+  const view = conversation(endpoint, from);
+  const unsubscribe = view.subscribe(() => undefined);
+  await world.pass(20 * SECOND);
+  unsubscribe();
+  await world.pass(20 * SECOND);
+  assert.equal(preview.mock.callCount(), 5);
+  view.subscribe(() => undefined);
+  await world.pass(SECOND);
+  preview.mock.mockImplementation(async () => [{ type: "text", text: "May I?" }]);
+  await world.pass(60 * SECOND);
+  assert.equal(view.get().invitation.preview, "May I?");
 });

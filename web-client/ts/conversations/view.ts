@@ -4,11 +4,11 @@
  * Start at `#read`.
  */
 import type { ExportedHistory, ExportOptions } from "../endpoint/history/ending.js";
-import { excerptText } from "../rules/display/excerpt.js";
 import { ConclaveError } from "../rules/errors.js";
 import type { Wait } from "../rules/events.js";
-import type { Address, AgentAddress, Content, GroupAddress, Invitation, SentPost } from "../rules/types.js";
+import type { Address, AgentAddress, Content, GroupAddress, SentPost } from "../rules/types.js";
 import { bindMembers } from "../rules/util/proxy.js";
+import { InvitationPreview } from "./invitation_preview.js";
 import { LiveValue } from "./live.js";
 import { RecollectionStore } from "./recollection_store.js";
 import { sendPost } from "./send_post.js";
@@ -20,7 +20,7 @@ import { LOADING } from "./rules/loading.js";
 import { checkMembership } from "./rules/membership.js";
 import type { Doubts } from "./rules/recollection.js";
 import { keyOf, parseKey, uncertifiedIn } from "./rules/rows.js";
-import type { ConversationInvitation, ConversationSnapshot, Row } from "./rules/types.js";
+import type { ConversationSnapshot, Row } from "./rules/types.js";
 import { marksFor } from "./rules/unread.js";
 import type { Move } from "./rules/window.js";
 import type { Services } from "./services.js";
@@ -51,8 +51,9 @@ export class View implements ConversationView {
   #shown: readonly Row[] = [];
   /** The writes of the running calls of `markRead`. */
   readonly #markings = new Set<Promise<unknown>>();
-  /** The first post of a waiting invitation. */
-  #preview: "unknown" | "loading" | { readonly text: string } = "unknown";
+  readonly #preview: InvitationPreview;
+  /** From the last unsubscription until the next subscription or load: whether the conversation has changed meanwhile. */
+  #leftSnapshot: "current" | "stale" | undefined;
   readonly #grace = new GracePeriod();
   /** Cancels the timer that `#refreshIn` has set. */
   #cancelTimer: (() => void) | undefined;
@@ -69,6 +70,10 @@ export class View implements ConversationView {
     this.#loader = new ConversationLoader(services, address, endpoint.limits.rowsPerPage, EARLIER_POSTS_MAX);
     this.#recollection = new RecollectionStore(services, address);
     this.#roster = new Roster(services, written);
+    this.#preview = new InvitationPreview(endpoint, {
+      beforeShowing: (text) => this.#recollection.trySave((current) => current.showInvitation(text)),
+      onChange: () => this.#live.refresh(),
+    });
     this.#live = new LiveValue(endpoint, {
       initial: LOADING,
       read: () => this.#read(),
@@ -83,6 +88,13 @@ export class View implements ConversationView {
   /** The app has asked for this view again. Unless it is on a page, its members may have changed unnoticed. */
   reopen(): void {
     if (!this.isWatched) this.#roster.expire();
+    // A page would draw the old rows for a moment, and choose its scroll position by them.
+    if (this.#leftSnapshot === "stale") this.#live.set(LOADING);
+  }
+
+  /** The conversation has changed. A view with a subscriber notices that by itself. */
+  invalidate(): void {
+    if (this.#leftSnapshot === "current") this.#leftSnapshot = "stale";
   }
 
   get(): ConversationSnapshot {
@@ -226,6 +238,7 @@ export class View implements ConversationView {
   }
 
   async #load(move?: Move): Promise<ConversationSnapshot> {
+    this.#leftSnapshot = undefined;
     const isScroll = move === "older" || move === "newer";
     // Scrolling does not cancel a jump that waits for its read.
     if (move !== undefined && (this.#move === "stay" || !isScroll)) this.#move = move;
@@ -239,6 +252,8 @@ export class View implements ConversationView {
     const cancelTimer = (): void => this.#cancelTimer?.();
     this.#loader.take("unknown");
     this.#grace.reset();
+    this.#preview.resetBackoff();
+    this.#leftSnapshot = undefined;
     const stop = changes.watch((affected, change) => {
       if (!affected(this.address)) return;
       this.#loader.take(change);
@@ -249,6 +264,7 @@ export class View implements ConversationView {
     return () => {
       stop();
       stopRecollection();
+      this.#leftSnapshot = "current";
       this.#loader.take("unknown");
       closed.removeEventListener("abort", cancelTimer);
       cancelTimer();
@@ -280,8 +296,11 @@ export class View implements ConversationView {
     const { rows, hasOlder, hasNewer, unread, members, isEnded } = loaded;
     const { wait, changesInMs } = await this.#waitIn(loaded);
     const awaited = wait ? shownAsAwaited(wait, members) : [];
-    this.#refreshIn(isEnded ? Infinity : Math.min(changesInMs, this.#roster.nextLookupInMs(members, awaited)));
     const invitation = invitations.get(address);
+    const preview = this.#preview.poll(invitation);
+    this.#refreshIn(
+      isEnded ? Infinity : Math.min(changesInMs, preview.againInMs, this.#roster.nextLookupInMs(members, awaited)),
+    );
     const recollection = this.#recollection.current;
     const belowGap = hasOlder && recollection.hasBuried(loaded) ? rows[0] : undefined;
     return {
@@ -293,7 +312,11 @@ export class View implements ConversationView {
       unread: unread.size,
       members: members.map((member) => ({ ...member, isAwaited: awaited.includes(member.agent) })),
       awaitedSince: awaited.length > 0 ? wait?.since : undefined,
-      invitation: invitation && this.#shownInvitation(invitation, loaded),
+      invitation: invitation && {
+        from: members.find(({ agent }) => agent === invitation.from)?.user ?? invitation.from,
+        isWaiting: invitation.isWaiting,
+        preview: preview.text,
+      },
       gap: gapOf(loaded, belowGap !== undefined),
       changedRows: recollection.changed,
       isFull: endpoint.state.quotas.some((event) => event.kind === "quota" && event.address === address),
@@ -326,32 +349,5 @@ export class View implements ConversationView {
     this.#cancelTimer?.();
     if (delayMs < Infinity && this.isWatched && !closed.aborted)
       this.#cancelTimer = endpoint.clock.startTimer(() => this.#live.refresh(), delayMs);
-  }
-
-  #shownInvitation(invitation: Invitation, { members }: LoadedConversation): ConversationInvitation {
-    const { from, isWaiting } = invitation;
-    if (isWaiting && this.#preview === "unknown") void this.#loadPreview(invitation);
-    return {
-      from: members.find(({ agent }) => agent === from)?.user ?? from,
-      isWaiting,
-      preview: isWaiting && typeof this.#preview === "object" ? this.#preview.text : undefined,
-    };
-  }
-
-  async #loadPreview(invitation: Invitation): Promise<void> {
-    const { log } = this.#services.endpoint;
-    this.#preview = "loading";
-    const content = await invitation
-      .preview()
-      .catch(log.onFailure("previewing an invitation", { conversation: this.address }));
-    if (!content) {
-      // The next read asks again.
-      this.#preview = "unknown";
-      return;
-    }
-    const text = excerptText(content);
-    await this.#recollection.trySave((current) => current.showInvitation(text));
-    this.#preview = { text };
-    this.#live.refresh();
   }
 }

@@ -60,6 +60,7 @@ export class Views {
     const { endpoint, changes, catalog, unread } = this.#services;
     changes.watch((affected, change) => {
       this.#lines.invalidate(affected, change);
+      for (const view of this.#views.values()) if (affected(view.address)) view.invalidate();
       if (change === "unknown") unread.invalidate();
       if (this.#blocked?.agents.some(affected)) this.#blocked = undefined;
     });

@@ -19,6 +19,7 @@ import { noticesOf, offersBlock, writingOf } from "./rules/notices.js";
 import { hasHistory } from "./rules/post.js";
 import { Alert, Button, useTask } from "./task.js";
 import { Timeline } from "./timeline.js";
+import { useLastingGap } from "./use_lasting_gap.js";
 import { useReadProgress } from "./use_read_progress.js";
 
 /** The props of {@link Chat}. */
@@ -85,7 +86,14 @@ function Conversation(props: ConversationProps): ReactNode {
   const view = useConversation(address);
   const progress = useReadProgress(view);
   const { scroller, isLoadingUnread } = progress;
-  const facts = { view, connection, warnings: useWarnings(address), isEndedByApp: isEnded, isLoadingUnread };
+  const gap = useLastingGap(view);
+  const facts = {
+    view: { ...view, gap },
+    connection,
+    warnings: useWarnings(address),
+    isEndedByApp: isEnded,
+    isLoadingUnread,
+  };
   const others = partiesOf(view.members.filter((one) => endpoint && !isOwn(one, endpoint)));
   const keepFocus = (): void => scroller?.focus();
   // A loaded post counts as shown, so a notice must not load a page out of her sight.

@@ -1,0 +1,68 @@
+/**
+ * A person decides on a waiting invitation by its first post. That post can reach the backend after the invitation, and no event says so,
+ * because the endpoint does not read the conversation yet. So a view polls for it, with exponential backoff.
+ */
+import type { Endpoint } from "../endpoint/endpoint.js";
+import { excerptText } from "../rules/display/excerpt.js";
+import type { Invitation } from "../rules/types.js";
+import { backoffMs, HOUR_MS } from "../rules/util/time.js";
+
+const BACKOFF = { first: 1_000, longest: HOUR_MS };
+
+type State =
+  /** `dueAt` is on the monotonic clock. */
+  | { readonly phase: "missing"; readonly failures: number; readonly dueAt: number }
+  | { readonly phase: "fetching" }
+  | { readonly phase: "found"; readonly text: string };
+
+const UNASKED: State = { phase: "missing", failures: 0, dueAt: -Infinity };
+
+interface Listeners {
+  /** The text is shown once this has resolved. It must not reject. */
+  readonly beforeShowing: (text: string) => Promise<void>;
+  /** `poll` has another result now. */
+  readonly onChange: () => void;
+}
+
+export class InvitationPreview {
+  readonly #endpoint: Endpoint;
+  readonly #listeners: Listeners;
+  #state = UNASKED;
+
+  constructor(endpoint: Endpoint, listeners: Listeners) {
+    this.#endpoint = endpoint;
+    this.#listeners = listeners;
+  }
+
+  /** Starts a fetch if one is due. Returns the start of the post if it is known, and when to call again. */
+  poll(invitation: Invitation | undefined): { text?: string; againInMs: number } {
+    const state = this.#state;
+    if (!invitation?.isWaiting || state.phase === "fetching") return { againInMs: Infinity };
+    if (state.phase === "found") return { text: state.text, againInMs: Infinity };
+    const againInMs = state.dueAt - this.#endpoint.clock.monotonic();
+    if (againInMs > 0) return { againInMs };
+    void this.#fetch(invitation, state.failures + 1);
+    return { againInMs: Infinity };
+  }
+
+  /** The person has opened the conversation again. */
+  resetBackoff(): void {
+    if (this.#state.phase === "missing") this.#state = UNASKED;
+  }
+
+  async #fetch(invitation: Invitation, attempt: number): Promise<void> {
+    const { clock, log } = this.#endpoint;
+    this.#state = { phase: "fetching" };
+    const content = await invitation
+      .preview()
+      .catch(log.onFailure("previewing an invitation", { conversation: invitation.address }));
+    if (content) {
+      const text = excerptText(content);
+      await this.#listeners.beforeShowing(text);
+      this.#state = { phase: "found", text };
+    } else {
+      this.#state = { phase: "missing", failures: attempt, dueAt: clock.monotonic() + backoffMs(BACKOFF, attempt) };
+    }
+    this.#listeners.onChange();
+  }
+}
