@@ -15,7 +15,7 @@ describe("the demo with many agents", () => {
     const notices = bob.page.locator(".conclave-notices");
     const choose = (name) => notices.getByRole("button", { name, exact: true }).click();
     await choose("Block");
-    await notices.getByText("You have blocked this member on this device.").waitFor();
+    await notices.getByText("You have blocked this contact on this device.").waitFor();
     await bob.page.locator('[role="log"]:focus').waitFor();
     assert.equal(await bob.field.count(), 0);
     await alice.say("second");

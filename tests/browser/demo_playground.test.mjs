@@ -64,7 +64,7 @@ describe("the demo's playground", () => {
     await shows("explanation", "2 of 4");
     await guest.say("with two");
     await receipt("with two", "Signed by You and Tally");
-    assert.equal(await post("with two").locator(".conclave-outcome").textContent(), "Needs 1 more");
+    await post("with two").locator(".conclave-outcome").filter({ hasText: "Waiting for Ada and Ben" }).waitFor();
     await assertAccessibleInBothThemes(page);
     await click("end-experiment");
     await certified("with two");
@@ -75,7 +75,7 @@ describe("the demo's playground", () => {
   test("the posts of a friend who wrote and left are shown, and are certified when he returns", async () => {
     await click("write-unseen");
     await shows("remark", "Ben wrote while you were offline");
-    await post("Ring twice").locator(".conclave-outcome").filter({ hasText: "Sent, not certified" }).waitFor();
+    await post("Ring twice").locator(".conclave-outcome").filter({ hasText: "Waiting for Ben" }).waitFor();
     await shows("member-ben", "away");
     await click("end-experiment");
     await certified("Ring twice");
@@ -105,7 +105,7 @@ describe("the demo's playground", () => {
     suite.deployment = await Deployment.start({ ...options, port });
     await certified("to a dead server");
     await everybodyHasAll();
-    await page.locator(".conclave-notice").waitFor({ state: "hidden" });
+    await page.locator(".conclave-notice").first().waitFor({ state: "hidden" });
     assert.equal(await byId("dismiss").count(), 0);
   });
 

@@ -211,7 +211,7 @@ describe("the quick start", () => {
     await dana.reload();
     await dana.getByRole("button", { name: "Delete its history and start again" }).waitFor();
     await ann.reload();
-    await ann.getByText(`because ${USER} can no longer sign`).waitFor();
+    await ann.getByText(`because ${USER} can no longer use`).waitFor();
     await press(ann, "← Conversations");
     await lineOf(ann, USER).getByText("Ended").waitFor();
   });

@@ -22,6 +22,7 @@ import {
   sortingTime,
 } from "./rules/list.js";
 import { isOwn, partiesOf } from "./rules/membership.js";
+import { postsNeeding } from "./rules/needs_author.js";
 import type { ConversationSummary, RowHeader } from "./rules/types.js";
 import { valueKey } from "./rules/value_key.js";
 import type { Services } from "./services.js";
@@ -197,6 +198,7 @@ class Line {
       ...addressesOf(address, endpoint.address),
       members: partiesOf(others),
       last: last && { ...last, ...excerptOf(last.content) },
+      postNeedingYou: loaded && postsNeeding(endpoint.address, loaded.rows, members)[0],
       unread: loaded?.unread.size ?? 0,
       isFromStranger: fromStrangers.has(address),
       isInvitation: invitations.has(address),

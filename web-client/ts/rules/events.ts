@@ -186,8 +186,8 @@ export type PostStage =
   /** Recorded in the author's store. */
   | "recorded"
   /**
-   * The backend has its notice, so the members can read it and the author may leave. Another member's post has only its author's
-   * word at this stage: it may change, or never be certified.
+   * The backend has its notice, so the members can read it. Its author must still be online to propose it. Another member's post has only
+   * its author's word at this stage: it may change, or never be certified.
    */
   | "sent"
   /** Its proposal is on its way to every member, or was received. */

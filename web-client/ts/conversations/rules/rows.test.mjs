@@ -111,7 +111,7 @@ test("nobody hides a row by taking another author's id, and each key leads to it
 
 test("a post that cannot be certified any more is failed, and never shown as a wait", () => {
   const pending = [
-    post("b", { stage: "proposed" }),
+    post("b", { stage: "proposed", signedBy: [] }),
     post("c", { stage: "sent" }),
     post("d", { stage: "recorded", author: OWN }),
   ];

@@ -11,6 +11,7 @@ import type { EndpointState, PostEvent } from "../../rules/events.js";
 import type { Address, AgentAddress, HistoryEntry, Post } from "../../rules/types.js";
 import type { DeviceCheck } from "../../users/rules/judgement.js";
 import { isOwn, type MemberFacts, partyOfMember, type Viewer } from "./membership.js";
+import { needsAuthor } from "./needs_author.js";
 import type { Row, RowHeader } from "./types.js";
 
 /** A certified post, or one that is announced or unsent. */
@@ -72,14 +73,15 @@ export function inOrder(entries: readonly HistoryEntry[], pending: readonly Post
   return [...entries, ...pending.filter((post) => !certified.has(keyOf(post)))];
 }
 
-function progressOf(post: ShownPost, author: MemberFacts, ending: string | undefined) {
-  const rest = { error: undefined, progress: undefined, entry: undefined };
+function progressOf(post: ShownPost, author: MemberFacts, { ending, members }: RowFacts) {
+  const rest = { error: undefined, progress: undefined, entry: undefined, needsAuthor: false };
   if (!("stage" in post)) return { ...rest, status: "certified", entry: post } as const;
   // Only its author can propose a post.
   const isAbandoned = post.stage === "sent" && author.device === "retired";
   const error = ending ?? (isAbandoned ? `its author ${author.agent} is retired` : undefined);
   if (error !== undefined) return { ...rest, status: "failed", error, progress: post } as const;
-  return { ...rest, status: post.stage === "recorded" ? "waiting" : "sent", progress: post } as const;
+  const status = post.stage === "recorded" ? "waiting" : "sent";
+  return { ...rest, status, progress: post, needsAuthor: needsAuthor(post, members) } as const;
 }
 
 function memberOf({ author }: Post, { members }: RowFacts): MemberFacts {
@@ -110,7 +112,7 @@ export function headerOf(post: ShownPost, facts: RowFacts): RowHeader | undefine
     replyTo: context?.replyTo,
     receivedAt: facts.arrivals.get(hash) || undefined,
     content,
-    ...progressOf(post, member, facts.ending),
+    ...progressOf(post, member, facts),
     isUnread: facts.unread.has(hash),
     isRetired: state === "retired",
     hash,

@@ -51,6 +51,11 @@ export interface Row extends PostDisplay {
   readonly status: RowStatus;
   /** Why the post has `failed`. */
   readonly error: string | undefined;
+  /**
+   * The others cannot certify this post unless its author's device is online again, as far as this device has read. Tell the author.
+   * `false` is no promise: all the others may have to come, and her last signature or vote may not have left her device yet.
+   */
+  readonly needsAuthor: boolean;
   readonly isUnread: boolean;
   /**
    * Posts above this row are hidden, still on their way, or in an older page that was never shown. Show the gap: a post that is written below
@@ -163,6 +168,8 @@ export interface ConversationSummary extends ConversationAddresses {
   readonly members: readonly Party[];
   /** The newest post, with the start of its text. Only the uncertified posts and the last four certified ones are searched. */
   readonly last: (RowHeader & PostExcerpt) | undefined;
+  /** This device's oldest post that {@link Row.needsAuthor | needs it online again}. That need not be the `last` one. */
+  readonly postNeedingYou: RowHeader | undefined;
   /** As in {@link ConversationSnapshot.unread}. */
   readonly unread: number;
   /** A stranger began the conversation, and this agent has neither accepted nor answered it. */

@@ -4,7 +4,8 @@
  */
 import { type ReactNode, useId } from "react";
 import type { Address, AgentAddress } from "../../rules/types.js";
-import { isOwn, partiesOf, signersNeeded } from "../../conversations/rules/membership.js";
+import { isOwn, partiesOf } from "../../conversations/rules/membership.js";
+import { postsNeeding } from "../../conversations/rules/needs_author.js";
 import type { Row } from "../../conversations/rules/types.js";
 import { useConnection, useReadable, useSession } from "../provider.js";
 import { useConversation } from "../use_conversations.js";
@@ -13,10 +14,10 @@ import { Composer } from "./composer.js";
 import { ExportPanel, useExport } from "./export.js";
 import { Faces, Names } from "./names.js";
 import { Notices, useWarnings } from "./notices.js";
+import { useIsOverdue } from "./outcome.js";
 import { type ChatAppearance, type Presenter, usePresenter } from "./presenter.js";
 import { withStyles } from "./styles.js";
-import { noticesOf, offersBlock, writingOf } from "./rules/notices.js";
-import { hasHistory } from "./rules/post.js";
+import { isFinal, noticesOf, offersBlock, writingOf } from "./rules/notices.js";
 import { Alert, Button, useTask } from "./task.js";
 import { Timeline } from "./timeline.js";
 import { useLastingGap } from "./use_lasting_gap.js";
@@ -87,12 +88,16 @@ function Conversation(props: ConversationProps): ReactNode {
   const progress = useReadProgress(view);
   const { scroller, isLoadingUnread } = progress;
   const gap = useLastingGap(view);
+  // Behind an overdue post of hers, the next one will wait too. So she is told at once.
+  const isOverdue = useIsOverdue(view.rows.find(({ author, status }) => author === own && status !== "certified"));
+  const postsNeedingYou = isOverdue ? postsNeeding(own, view.rows, view.members).length : 0;
   const facts = {
     view: { ...view, gap },
     connection,
     warnings: useWarnings(address),
     isEndedByApp: isEnded,
     isLoadingUnread,
+    postsNeedingYou,
   };
   const others = partiesOf(view.members.filter((one) => endpoint && !isOwn(one, endpoint)));
   const keepFocus = (): void => scroller?.focus();
@@ -104,14 +109,12 @@ function Conversation(props: ConversationProps): ReactNode {
   const titleId = useId();
 
   const { words } = show;
-  const { length } = view.members;
   return (
     <div role="group" aria-labelledby={titleId}>
       <div className="conclave-bar">
         <Faces parties={others} show={show} />
         <div>
           <h2 id={titleId}>{others.length > 0 ? <Names parties={others} show={show} /> : words.untitled}</h2>
-          {length > 0 && <p>{words.quorum(signersNeeded(length, !hasHistory(view)), length)}</p>}
         </div>
         {offersBlock(facts) && <Button label={words.block} onPress={() => (keepFocus(), blocking.run(view.block))} />}
         <Button label={words.export} onPress={exporting.start} isDisabled={!exporting.canStart} />
@@ -130,6 +133,7 @@ function Conversation(props: ConversationProps): ReactNode {
       <Timeline
         own={own}
         view={view}
+        isFinal={isFinal(facts)}
         progress={progress}
         renderDetails={renderDetails}
         renderAfter={renderAfter}

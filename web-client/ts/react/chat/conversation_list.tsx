@@ -6,6 +6,7 @@ import type { ConversationSummary } from "../../conversations/rules/types.js";
 import { useConversations } from "../use_conversations.js";
 import { useStableCallback } from "../use_stable_callback.js";
 import { Faces, Names } from "./names.js";
+import { useIsOverdue } from "./outcome.js";
 import { type ChatAppearance, type Presenter, usePresenter } from "./presenter.js";
 import { withStyles } from "./styles.js";
 import { timesOf } from "./rules/post.js";
@@ -47,8 +48,13 @@ function Preview({ summary: { last, members }, show }: Pick<LineItemProps, "summ
   );
 }
 
-function markOf({ isEnded, isInvitation }: ConversationSummary, { words }: Presenter): string | undefined {
+function markOf(
+  { isEnded, isInvitation }: ConversationSummary,
+  needsYou: boolean,
+  { words }: Presenter,
+): string | undefined {
   if (isEnded) return words.isEnded;
+  if (needsYou) return words.isNeedingYou;
   return isInvitation ? words.isInvitation : undefined;
 }
 
@@ -68,7 +74,8 @@ const LineItem = /* @__PURE__ */ memo(function LineItem({
   const { words } = show;
   // An upload can fail while the person looks at another conversation.
   const hasFailed = useDraft(address)[0].unsent.some(({ state }) => state.kind === "failed");
-  const mark = hasFailed ? words.notSent : markOf(summary, show);
+  const needsYou = useIsOverdue(summary.postNeedingYou);
+  const mark = hasFailed ? words.notSent : markOf(summary, needsYou, show);
   // A line has no room to say that a date is only its author's word.
   const time = last && timesOf(last).time;
   return (

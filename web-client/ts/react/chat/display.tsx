@@ -7,14 +7,14 @@ import { Names } from "./names.js";
 import { Parts } from "./parts.js";
 import type { Presenter } from "./presenter.js";
 
-/** Honest posts cross every day. If that were an alert, people would learn to overlook alerts. */
+/** Honest posts cross and overtake each other every day. If that were an alert, people would learn to overlook alerts. */
 const MARK_CLASSES: Record<PostMark["kind"], string> = {
   "other-posts": "conclave-alert",
   missing: "conclave-alert",
-  overtaking: "conclave-caution",
   "stray-reply": "conclave-caution",
   disguise: "conclave-caution",
   unchecked: "conclave-caution",
+  overtaking: "conclave-hint",
   crossed: "conclave-hint",
   "no-context": "conclave-hint",
 };
@@ -52,8 +52,9 @@ function Quote({ row: { quotation }, members, onGoTo, show }: DisplayProps): Rea
 /** Everything that a member wrote stands inside the bubble, and the marks stand outside. So no text can imitate a mark. */
 export function Display(props: DisplayProps): ReactNode {
   const { row, show } = props;
+  const author = row.mine ? undefined : show.name(row.from);
   // Several disguises can have the same words.
-  const marks = new Map(row.marks.map((mark) => [show.words.mark(mark, row.mine), mark.kind]));
+  const marks = new Map(row.marks.map((mark) => [show.words.mark(mark, author), mark.kind]));
   return (
     <>
       <div className="conclave-bubble">

@@ -57,9 +57,12 @@ function textOf(notice: Notice, show: Presenter): string {
       return words[notice.kind](show.name(notice.from));
     case "awaited":
       return words.awaited(
-        show.names(notice.members),
+        show.someNames(notice.members),
         notice.since === undefined ? undefined : show.time(notice.since),
+        notice.enough,
       );
+    case "comeBack":
+      return words.comeBack(notice.posts);
     case "changedKey":
     case "memberFull":
     case "membersRetired":

@@ -4,8 +4,10 @@ import type { AgentAddress, Party } from "../../rules/types.js";
 import type { Row } from "../../conversations/rules/types.js";
 import { Display } from "./display.js";
 import { Avatar, Names } from "./names.js";
+import { OutcomeText } from "./outcome.js";
 import type { Presenter } from "./presenter.js";
-import { outcomeOf, signersOf, timesOf } from "./rules/post.js";
+import type { OutcomeFacts } from "./rules/outcome.js";
+import { quorumOf, signersOf, timesOf } from "./rules/post.js";
 import type { Scroller } from "./scroller.js";
 
 /** A larger group gets a count in place of circles. */
@@ -26,6 +28,7 @@ interface PostProps {
   /** Only the last post is a stop for the Tab key. The arrow keys reach the others. */
   readonly isLast: boolean;
   readonly members: readonly Signer[];
+  readonly outcomeFacts: OutcomeFacts;
   readonly scroller: Scroller | undefined;
   readonly onGoTo: (hash: string) => void;
   readonly renderDetails: ((row: Row) => ReactNode) | undefined;
@@ -42,12 +45,6 @@ function Time({ row, show }: Pick<PostProps, "row" | "show">): ReactNode {
       {text}
     </time>
   );
-}
-
-function outcomeText(row: Row, { words }: Presenter): string {
-  const outcome = outcomeOf(row);
-  if (outcome.kind === "needs") return words.needs(outcome.count);
-  return outcome.kind === "failed" ? words.failed(outcome.reason) : words[outcome.kind];
 }
 
 interface SignerCountProps extends Pick<PostProps, "members" | "show"> {
@@ -86,6 +83,7 @@ export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps)
     if (isOpen && item.current) scroller?.reveal(item.current);
   }, [isOpen, scroller]);
   const { signed, stored } = signersOf(row);
+  const quorum = quorumOf(row, members.length);
   // Screen readers announce new posts and the end of an own one, but not each signature.
   const live = row.mine && (row.status === "certified" || row.status === "failed") ? undefined : "off";
   return (
@@ -105,7 +103,7 @@ export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps)
           <span>
             <Time row={row} show={show} />
             <span className="conclave-outcome" aria-live={live}>
-              {outcomeText(row, show)}
+              <OutcomeText row={row} facts={props.outcomeFacts} show={show} />
             </span>
           </span>
           {row.entry && <span aria-live="off">{words.number(row.entry.position + 1)}</span>}
@@ -114,6 +112,11 @@ export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps)
             <SignerCount kind="stored" done={stored} members={members} show={show} />
           </span>
         </summary>
+        {isOpen && quorum !== undefined && (
+          <div className="conclave-quorum" aria-live="off">
+            {words.quorum(quorum, members.length)}
+          </div>
+        )}
         {isOpen && <div aria-live="off">{renderDetails?.(row)}</div>}
       </details>
     </li>

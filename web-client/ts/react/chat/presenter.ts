@@ -14,6 +14,9 @@ export interface ChatAppearance {
   readonly className?: string | undefined;
 }
 
+/** A group can have 32 members, and a line has room for a few. */
+const NAMES_MAX = 3;
+
 const DATE_PARTS = {
   today: {},
   thisYear: { day: "numeric", month: "short" },
@@ -48,6 +51,13 @@ export class Presenter {
 
   names(parties: readonly Party[]): string {
     return this.list(parties.map((party) => this.name(party)));
+  }
+
+  /** Like `names`, but ends a long list with a count. */
+  someNames(parties: readonly Party[]): string {
+    if (parties.length <= NAMES_MAX) return this.names(parties);
+    const named = parties.slice(0, NAMES_MAX - 1).map((party) => this.name(party));
+    return this.list([...named, this.words.others(parties.length - named.length)]);
   }
 
   /** Gives the day too, unless it is today. */

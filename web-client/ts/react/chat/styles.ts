@@ -186,6 +186,8 @@ const POSTS = `
 .conclave-post[data-status="certified"] .conclave-outcome { color: var(--_accent); }
 .conclave-post[data-status="certified"] .conclave-outcome::before { content: "✓ "; content: "✓ " / ""; }
 .conclave-post[data-status="failed"] .conclave-outcome { color: var(--_danger); }
+.conclave-quorum { color: var(--_quiet); font-size: 0.75rem; }
+.conclave-post[data-mine] .conclave-quorum { text-align: end; }
 .conclave-steps { display: none; gap: 0.5rem; }
 .conclave-post [open] > .conclave-receipt .conclave-steps { display: flex; }
 .conclave-steps > * { display: flex; gap: 1px; align-items: center; }

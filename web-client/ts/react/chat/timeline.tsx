@@ -13,13 +13,15 @@ import type { ReadProgressState } from "./use_read_progress.js";
 interface TimelineProps {
   readonly own: AgentAddress | undefined;
   readonly view: ConversationSnapshot & ConversationActions;
+  /** Whether the chat is in a state that waiting does not change. */
+  readonly isFinal: boolean;
   readonly progress: ReadProgressState;
   readonly renderDetails: ((row: Row) => ReactNode) | undefined;
   readonly renderAfter: ((row: Row) => ReactNode) | undefined;
   readonly show: Presenter;
 }
 
-export function Timeline({ own, view, progress, renderDetails, renderAfter, show }: TimelineProps): ReactNode {
+export function Timeline({ own, view, isFinal, progress, renderDetails, renderAfter, show }: TimelineProps): ReactNode {
   const { rows, hasOlder, isLoading, error } = view;
   const { scroller } = progress;
   const { words } = show;
@@ -27,6 +29,7 @@ export function Timeline({ own, view, progress, renderDetails, renderAfter, show
     const all = view.members.map((one) => ({ agent: one.agent, party: partyOfMember(one), isOwn: one.agent === own }));
     return all.sort((one, other) => Number(other.isOwn) - Number(one.isOwn));
   }, [view.members, own]);
+  const outcomeFacts = useMemo(() => ({ own, members: view.members, isFinal }), [own, view.members, isFinal]);
 
   const goTo = useGoTo(view, scroller);
   const asides = rows.map((row) => renderAfter?.(row));
@@ -42,6 +45,7 @@ export function Timeline({ own, view, progress, renderDetails, renderAfter, show
           continues={rows[index - 1]?.author === row.author && !isFirstNew && !row.followsGap && !asides[index - 1]}
           isLast={index === rows.length - 1}
           members={members}
+          outcomeFacts={outcomeFacts}
           scroller={scroller}
           onGoTo={goTo}
           renderDetails={renderDetails}

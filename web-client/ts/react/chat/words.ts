@@ -14,6 +14,8 @@ export interface ChatWords {
   readonly tag: (party: Party) => string | undefined;
   /** The name of the own user. */
   readonly you: string;
+  /** Ends a long list of names. `count` is at least 2. */
+  readonly others: (count: number) => string;
   /** Explains a failure. A `ConclaveError` has a `code` to translate. */
   readonly error: (error: unknown) => string;
   /** While the stored posts or conversations are read. */
@@ -37,6 +39,8 @@ export interface ChatWords {
   readonly isInvitation: string;
   /** Marks a conversation in the list that retirements have ended. */
   readonly isEnded: string;
+  /** Marks a conversation in the list in which a post needs this device online again. */
+  readonly isNeedingYou: string;
   /** Stands in the list before a last post that has the warning `fromRetired`. */
   readonly isRetired: string;
   /** Stands for the last post of a conversation that has none. */
@@ -46,8 +50,6 @@ export interface ChatWords {
   readonly choose: string;
   /** The title while the members are not known, as for a conversation on another device. */
   readonly untitled: string;
-  /** Stands below the title. */
-  readonly quorum: (needed: number, members: number) => string;
   /** The label of the posts, for screen readers. */
   readonly posts: string;
   /** Explains the keys, for screen readers. */
@@ -63,16 +65,24 @@ export interface ChatWords {
   /** The button that scrolls to the newest post. */
   readonly newPosts: (count: number) => string;
 
-  /** A post that has not reached the server. */
+  /** An own post in its first moments. */
   readonly sending: string;
+  /** An own post that is stored, and has still not reached the server. */
+  readonly notLeft: string;
   /** A post that the members can read, and that its author can still replace. */
   readonly sent: string;
-  /** A post that lacks `count` signatures or votes. */
-  readonly needs: (count: number) => string;
+  /** A post that these members have not signed or stored. Among four or more, it may not need them all. */
+  readonly waitsFor: (names: string) => string;
+  /** The same for an own post that needs this device afterwards. */
+  readonly waitsThenNeedsYou: (names: string) => string;
+  /** An own post that needs this device when its turn comes. */
+  readonly needsYou: string;
   /** A post that enough members have signed and stored. */
   readonly certified: string;
   /** A post that will not be certified. The `reason` is English. */
   readonly failed: (reason: string) => string;
+  /** Stands in a post's opened details. */
+  readonly quorum: (needed: number, members: number) => string;
   /** The label of the members that have signed a post. */
   readonly signed: string;
   /** Names them. `names` is empty if there are none. */
@@ -91,8 +101,11 @@ export interface ChatWords {
   readonly shortened: string;
   /** Stands in place of a quotation whose post is hidden, not loaded, or not above the reply. */
   readonly replyNotShown: string;
-  /** Says why a post could be misread. What its author had seen is only that author's word, so blame no other member. */
-  readonly mark: (mark: PostMark, isOwn: boolean) => string;
+  /**
+   * Says why a post could be misread. `name` is its author's, or `undefined` for an own post. What an author had seen is only that
+   * author's word, so state it as no fact, and blame no other member.
+   */
+  readonly mark: (mark: PostMark, name: string | undefined) => string;
   /** Warns that a dishonest author has put this post where the chat had shown another one. */
   readonly changed: string;
   /** Warns of a post from a retired or suspended device. */
@@ -148,8 +161,10 @@ export interface ChatWords {
   readonly offline: string;
   /** The members are agreeing on their history, for example after the server was restored. */
   readonly paused: string;
-  /** A post waits for these members. `since` is the server's time, if it is known. */
-  readonly awaited: (names: string, since: string | undefined) => string;
+  /** A post waits for these members. `since` is the server's time, if it is known. `enough` is given if its next step needs only so many. */
+  readonly awaited: (names: string, since: string | undefined, enough: number | undefined) => string;
+  /** So many own posts cannot be certified unless this device is online again. */
+  readonly comeBack: (posts: number) => string;
   /** These members have no room for further posts. */
   readonly memberFull: (names: string) => string;
   /** The conversation is on another device of the own user. */
@@ -221,23 +236,33 @@ function errorText(error: unknown): string {
   return (error instanceof ConclaveError && ADVICE[error.code]) || `That did not work: ${describeError(error)}`;
 }
 
-function markText(mark: PostMark, isOwn: boolean): string {
-  const wrote = isOwn ? "You wrote this" : "Its author says that this was written";
+function awaitedText(names: string, since: string | undefined, enough: number | undefined): string {
+  const wait = since === undefined ? `Waiting for ${names}.` : `Waiting for ${names} since ${since}.`;
+  if (enough === undefined) return wait;
+  // Those who have signed must still vote.
+  return `${wait} ${enough === 1 ? "One of them is" : `${enough} of them are`} enough, if the rest of you are online too.`;
+}
+
+function markText(mark: PostMark, name: string | undefined): string {
+  const isOwn = name === undefined;
+  const saw = isOwn ? "You wrote this after seeing" : `${name} reports having seen`;
   const post = (number: number | undefined, otherwise: string): string =>
     number === undefined ? otherwise : `#${number}`;
   switch (mark.kind) {
     case "other-posts":
-      return `${wrote} after seeing other posts than those above, or only some of them. It may not be an answer to them.`;
+      return `${saw} other posts than those above, or only some of them. This may not be an answer to them.`;
     case "missing":
-      return `${wrote} after seeing a post that is not here. It may not be an answer to those above.`;
-    case "crossed":
-      return `${wrote} without seeing ${post(mark.first, "all posts above")}${mark.first === mark.last ? "" : ", and perhaps later ones"}.`;
+      return `${saw} a post that is not here. This may not be an answer to those above.`;
+    case "crossed": {
+      const unseen = `${post(mark.first, "every post above")}${mark.first === mark.last ? "" : " and later posts"}`;
+      return `${name ?? "You"} may not have seen ${unseen} when writing.`;
+    }
     case "overtaking":
-      return `${wrote} after seeing ${post(mark.first, "a post")}, which now stands below it.`;
+      return `${isOwn ? "You sent this after" : `${name} may be answering`} ${post(mark.first, "a post")} below.`;
     case "unchecked":
-      return "This page cannot check whether this was written after seeing the posts above.";
+      return `This page cannot check which posts ${name ?? "you"} had seen.`;
     case "no-context":
-      return `This does not say what it answers. It may answer ${post(mark.meant, "an earlier post")}.`;
+      return `This may answer ${post(mark.meant, "an earlier post")}, and not the post above.`;
     case "stray-reply":
       return "This answers a post that is not above it.";
     case "disguise":
@@ -250,6 +275,7 @@ export const CHAT_WORDS: ChatWords = {
   party: (party) => party.slice(party.indexOf(":") + 1),
   tag: (party) => (isAgent(party) ? "agent" : undefined),
   you: "You",
+  others: (count) => `${count} others`,
   error: errorText,
   loading: "Loading…",
 
@@ -262,26 +288,30 @@ export const CHAT_WORDS: ChatWords = {
   unread: "unread",
   isInvitation: "Invitation",
   isEnded: "Ended",
+  isNeedingYou: "Needs you again",
   isRetired: "Retired device:",
   noPosts: "No posts yet",
 
   choose: "Choose a conversation",
   untitled: "Conversation",
-  quorum: (needed, members) => `${needed} of ${members} must sign`,
   posts: "Posts",
   postsKeys: "Tab goes to the newest post. The up and down arrows go to the others, and Enter shows who has signed.",
   beginning:
-    "The conversation begins here. The members sign and keep each post. Once it is certified, nobody can edit or delete it.",
+    "The conversation begins here. A certified post is final: nobody can edit or delete it, and each of you can prove it.",
   older: "Show older posts",
   firstNew: "New",
   gap: "Posts here are not shown yet",
   newPosts: (count) => (count === 1 ? "1 new post" : `${count} new posts`),
 
   sending: "Sending",
+  notLeft: "Still on this device",
   sent: "Sent, not certified",
-  needs: (count) => `Needs ${count} more`,
+  waitsFor: (names) => `Waiting for ${names}`,
+  waitsThenNeedsYou: (names) => `Waiting for ${names}, then needs you online`,
+  needsYou: "Needs you online again",
   certified: "Certified",
   failed: (reason) => `Not certified: ${reason}`,
+  quorum: (needed, members) => `${needed} of ${members} devices must sign`,
   signed: "Signed",
   signedBy: (names) => `Signed by ${names || "nobody yet"}`,
   stored: "Stored",
@@ -309,27 +339,30 @@ export const CHAT_WORDS: ChatWords = {
   edit: "Edit",
 
   export: "Export",
-  exporting: "Asking the members to confirm where the history ends…",
+  exporting: "Asking the others to confirm that no post is missing…",
   exported:
     "Anybody can check this file. It has the certified posts, without their attached files, and is not encrypted.",
-  unconfirmed: (names) => `${names} did not confirm where the history ends.`,
-  noTimestamp: "The server did not sign the file’s time.",
+  unconfirmed: (names) => `${names} did not confirm that the file has the latest posts.`,
+  noTimestamp: "The server did not date the file.",
   fingerprint: "The check asks for this server’s fingerprint:",
   save: "Save the file",
   check: "Check it",
   close: "Close",
 
   opening: "Checking your stored posts. You can send in a moment.",
-  offline: "The server cannot be reached, or your login has ended. Posts marked “Sending” wait until it answers again.",
-  paused: "The members are comparing their histories. New posts wait until that is done.",
-  awaited: (names, since) => (since === undefined ? `Waiting for ${names}.` : `Waiting for ${names} since ${since}.`),
+  offline:
+    "The server cannot be reached, or your login has ended. Posts that are not certified may need this device online again.",
+  paused: "The devices in this conversation are catching up with each other. New posts wait until that is done.",
+  awaited: awaitedText,
+  comeBack: (posts) =>
+    `${posts === 1 ? "A post of yours needs" : `${posts} posts of yours need`} you online again to be certified. Keep this page open, or come back later on this device.`,
   memberFull: (names) => `${names} must allow more posts first.`,
-  elsewhere: "This conversation is on another of your devices. Its posts stay on the devices that signed them.",
-  ended: "This conversation has ended. Its posts stay on the devices that signed them.",
+  elsewhere: "This conversation is on another of your devices. Open it there.",
+  ended: "This conversation has ended. Its posts stay on the devices that took part.",
   membersRetired: (names) =>
-    `This conversation has ended, because ${names} can no longer sign with the same device. Its posts stay. To go on, begin a new one.`,
+    `This conversation has ended, because ${names} can no longer use the same device. Its posts stay. To go on, begin a new one.`,
   stopped: (names) =>
-    `Nothing more can be certified here, because ${names} left a post unsigned on a device that is now retired. The others can still read what you write.`,
+    `Nothing more can be certified here, because ${names} left a post unfinished on a device that is now retired. The others can still read what you write.`,
   readOnly: "You can read this conversation here, but not write.",
   retired: "This device is retired. You can read and export its posts, but not write.",
   changedKey: (names) =>
@@ -339,15 +372,15 @@ export const CHAT_WORDS: ChatWords = {
   newDevice: (name) => `${name} has a new device. Its posts are hidden until you accept it.`,
   accept: "Accept",
   block: "Block",
-  blocked: "You have blocked this member on this device.",
+  blocked: "You have blocked this contact on this device.",
   unblock: "Unblock",
   full: "This conversation has used up its room on this device, so new posts wait.",
   allow: "Allow more",
   newer: "There are newer posts.",
   showNewest: "Show the newest",
   changedAbove:
-    "Posts above have changed since they were shown. Read them again. Your next post will be marked, because it may answer the earlier ones.",
-  buried: "There are older posts that you have not seen. If you write now, your post will be marked.",
+    "Posts above have changed since they were shown. Read them again. Your next post will carry a warning, because it may answer the earlier ones.",
+  buried: "There are older posts that you have not seen. If you write now, your post will say so.",
   showBuried: "Go to them",
-  belowGap: "Some posts above are not shown yet. If you write before they are, your post will be marked.",
+  belowGap: "Some posts above are not shown yet. If you write now, your post will say that you had not seen them all.",
 };

@@ -10,13 +10,22 @@ const ann = (fields) => ({ agent: "agent:u-ann", user: "user:ann", device: "ok",
 const AWAITED = { members: [ann({ isAwaited: true })] };
 const ELSEWHERE = { error: new ConclaveError("not-a-member", "elsewhere") };
 
-function factsOf({ status = "online", failure, warnings, isEndedByApp = false, isLoadingUnread = false, ...view }) {
+function factsOf({
+  status = "online",
+  failure,
+  warnings,
+  isEndedByApp = false,
+  isLoadingUnread = false,
+  postsNeedingYou = 0,
+  ...view
+}) {
   return {
     view: { ...LOADING, isLoading: false, members: [ann()], ...view },
     warnings: { changedKeys: [], fullMembers: [], isPaused: false, ...warnings },
     connection: { status, error: failure },
     isEndedByApp,
     isLoadingUnread,
+    postsNeedingYou,
   };
 }
 
@@ -29,7 +38,29 @@ function assertStates(states) {
 
 test("the chat says since when a member is awaited", () => {
   const notices = noticesOf(factsOf({ ...AWAITED, awaitedSince: 7 }));
-  assert.deepEqual(notices, [{ kind: "awaited", members: ["user:ann"], since: 7 }]);
+  assert.deepEqual(notices, [{ kind: "awaited", members: ["user:ann"], since: 7, enough: undefined }]);
+});
+
+test("the chat says how many of the awaited members are enough, unless all are needed", () => {
+  const members = ["ben", "cem"].map((name) => ({ agent: `agent:${name}`, isAwaited: true }));
+  const enoughOf = (signaturesNeeded) => {
+    const progress = { stage: "proposed", signedBy: ["agent:ann", "agent:dan"], signaturesNeeded };
+    return noticesOf(factsOf({ members, rows: [{ author: "agent:ann", progress }] }))[0].enough;
+  };
+  assert.deepEqual([3, 4].map(enoughOf), [1, undefined]);
+});
+
+test("the chat asks her to come back for a post, unless that cannot help", () => {
+  const needing = { postsNeedingYou: 1 };
+  const unsigned = { author: "agent:u-ann", progress: { stage: "proposed", signedBy: [] } };
+  assertStates([
+    [needing, "comeBack", "open"],
+    [{ ...needing, ...AWAITED }, "awaited comeBack", "open"],
+    [{ ...needing, status: "offline" }, "offline", "open"],
+    [{ ...needing, isBlocked: true }, "blocked", "closed"],
+    [{ ...needing, isEndedByApp: true }, "ended", "closed"],
+    [{ ...needing, rows: [unsigned], members: [ann({ isAwaited: true, device: "retired" })] }, "stopped", "open"],
+  ]);
 });
 
 test("a retired device that has not signed its post is named, but not as a wait, and does not silence the others", () => {

@@ -7,7 +7,9 @@ import type { EndpointState } from "../../../rules/events.js";
 import type { Address, AgentAddress, Party } from "../../../rules/types.js";
 import { membersOf } from "../../../conversations/rules/address.js";
 import { partiesOf, partyOfMember } from "../../../conversations/rules/membership.js";
+import { isStopped } from "../../../conversations/rules/needs_author.js";
 import type { ConversationSnapshot } from "../../../conversations/rules/types.js";
+import { stepOf } from "./outcome.js";
 
 /** What the endpoint reports about a conversation, besides its view. */
 export interface Warnings {
@@ -42,6 +44,8 @@ export interface ChatFacts {
   readonly isEndedByApp: boolean;
   /** Whether the chat is still loading the older pages that have unread posts. */
   readonly isLoadingUnread: boolean;
+  /** How many posts need this device online again. It is 0 until one of its posts is overdue. */
+  readonly postsNeedingYou: number;
 }
 
 /** Each `kind` but `error` is also the key of the notice's words. */
@@ -65,7 +69,13 @@ export type Notice =
     }
   | { readonly kind: "invitation"; readonly from: Party; readonly preview: string | undefined }
   | { readonly kind: "newDevice"; readonly from: Party; readonly device: AgentAddress }
-  | { readonly kind: "awaited"; readonly members: readonly Party[]; readonly since: number | undefined }
+  | {
+      readonly kind: "awaited";
+      readonly members: readonly Party[];
+      readonly since: number | undefined;
+      readonly enough: number | undefined;
+    }
+  | { readonly kind: "comeBack"; readonly posts: number }
   | { readonly kind: "changedKey" | "memberFull" | "membersRetired" | "stopped"; readonly members: readonly Party[] };
 
 /** The notice of a state that waiting does not change. */
@@ -87,6 +97,28 @@ function stopNotice({ members }: ConversationSnapshot): Notice | undefined {
   return retired.length > 0 ? { kind: "stopped", members: retired } : undefined;
 }
 
+/** Whether waiting will get no post certified here. No row may then speak of a wait. */
+export function isFinal(facts: ChatFacts): boolean {
+  const { rows, members, isBlocked } = facts.view;
+  return finalNotice(facts) !== undefined || isBlocked || isStopped(rows, members);
+}
+
+/** How many of the awaited members the proposed post needs, if it does not need them all. */
+function enoughOf({ rows }: ConversationSnapshot, awaited: number): number | undefined {
+  const post = rows.find(({ author, progress }) => progress?.signedBy.includes(author))?.progress;
+  if (post === undefined) return undefined;
+  const { done, needed } = stepOf(post);
+  const missing = needed - done.length;
+  return missing > 0 && missing < awaited ? missing : undefined;
+}
+
+/** While the server is out of reach, another notice says so. */
+function comeBackNotices(facts: ChatFacts): Notice[] {
+  const { postsNeedingYou: posts, connection } = facts;
+  const isExplained = connection.status !== "online" && connection.status !== "connecting";
+  return posts === 0 || isExplained || isFinal(facts) ? [] : [{ kind: "comeBack", posts }];
+}
+
 /** Why posts are not certified now. Each reason explains those after it, so one is enough. */
 function waitNotice({ view, warnings, connection }: ChatFacts): Notice | undefined {
   const { status } = connection;
@@ -94,7 +126,8 @@ function waitNotice({ view, warnings, connection }: ChatFacts): Notice | undefin
   const full = partiesOf(view.members.filter(({ agent }) => warnings.fullMembers.includes(agent)));
   if (full.length > 0) return { kind: "memberFull", members: full };
   const awaited = partiesOf(view.members.filter(({ isAwaited }) => isAwaited));
-  if (awaited.length > 0) return { kind: "awaited", members: awaited, since: view.awaitedSince };
+  if (awaited.length > 0)
+    return { kind: "awaited", members: awaited, since: view.awaitedSince, enough: enoughOf(view, awaited.length) };
   return warnings.isPaused ? { kind: "paused" } : undefined;
 }
 
@@ -135,7 +168,13 @@ export function noticesOf(facts: ChatFacts): Notice[] {
   const asked = questions(view);
   const isExplained = error !== undefined || view.isLoading || view.isBlocked || view.isFull;
   const cause = stopNotice(view) ?? (isExplained ? undefined : waitNotice(facts));
-  return [...notices, ...markWarnings(facts), ...asked, ...(cause === undefined ? [] : [cause])];
+  return [
+    ...notices,
+    ...markWarnings(facts),
+    ...asked,
+    ...(cause === undefined ? [] : [cause]),
+    ...comeBackNotices(facts),
+  ];
 }
 
 /** Whether the header offers to block the other of two people. An invitation has a button of its own. */

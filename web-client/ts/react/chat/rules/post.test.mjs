@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { outcomeOf, timesOf } from "./post.ts";
+import { timesOf } from "./post.ts";
 
 test("another member's date is never shown as the time of her post", () => {
   const HOUR = 3_600_000;
@@ -10,12 +10,4 @@ test("another member's date is never shown as the time of her post", () => {
   assert.deepEqual(timesOf({ mine: false, receivedAt: HOUR, at: 1 }), { time: HOUR, claimed: 1 });
   assert.deepEqual(timesOf({ mine: false, receivedAt: undefined, at: 1 }), { time: undefined, claimed: 1 });
   assert.deepEqual(timesOf({ mine: true, receivedAt: undefined, at: 1 }), { time: 1, claimed: undefined });
-});
-
-test("a post that is not certified needs at least one more member", () => {
-  const needed = { signaturesNeeded: 3, votesNeeded: 3 };
-  const countOf = (stage, signed, stored) =>
-    outcomeOf({ status: "sent", progress: { stage, signedBy: Array(signed), storedBy: Array(stored), ...needed } })
-      .count;
-  assert.deepEqual([countOf("proposed", 1, 0), countOf("proposed", 3, 0), countOf("stored", 4, 1)], [2, 1, 2]);
 });

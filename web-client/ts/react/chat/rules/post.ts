@@ -1,27 +1,10 @@
 /** What a chat says about one post besides its text: how far it is signed, and which time to believe. Does no I/O. */
 import type { AgentAddress } from "../../../rules/types.js";
+import { signersNeeded } from "../../../conversations/rules/membership.js";
 import type { ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
 
 /** An author's date that is this close to the backend's time says nothing more. */
 const SAME_TIME_MS_MAX = 300_000;
-
-/** How far a post has come. */
-export type Outcome =
-  | { readonly kind: "sending" | "sent" | "certified" }
-  | { readonly kind: "needs"; readonly count: number }
-  | { readonly kind: "failed"; readonly reason: string };
-
-export function outcomeOf({ status, error, progress }: Row): Outcome {
-  if (status === "certified") return { kind: "certified" };
-  if (status === "failed") return { kind: "failed", reason: error ?? "" };
-  if (progress?.stage === "sent") return { kind: "sent" };
-  if (progress === undefined || progress.stage === "recorded" || progress.signedBy.length === 0)
-    return { kind: "sending" };
-  const { stage, signedBy, storedBy, signaturesNeeded, votesNeeded } = progress;
-  const missing = stage === "stored" ? votesNeeded - storedBy.length : signaturesNeeded - signedBy.length;
-  // Enough others may have signed while the author's own signature is still missing.
-  return { kind: "needs", count: Math.max(missing, 1) };
-}
 
 /** Whether the conversation has a certified post. */
 export const hasHistory = ({ rows, hasOlder }: ConversationSnapshot): boolean =>
@@ -39,6 +22,12 @@ export function signersOf({ entry, progress }: Pick<Row, "entry" | "progress">):
     signed: entry.actionSigners.map(({ agent }) => agent),
     stored: entry.durabilitySigners.map(({ agent }) => agent),
   };
+}
+
+/** How many members must sign a post. That depends on its position, which is not known until it is proposed. */
+export function quorumOf({ entry, progress }: Row, members: number): number | undefined {
+  if (entry !== undefined) return signersNeeded(members, entry.position === 0);
+  return progress?.signedBy.length ? progress.signaturesNeeded : undefined;
 }
 
 /** A post's times, in milliseconds since the epoch. */

@@ -1,0 +1,62 @@
+// What a post says while it is not certified. `tests/agents/needs_author.test.mjs` compares the rule with real engines.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { headerOf } from "../../../conversations/rules/rows.ts";
+import { Presenter } from "../presenter.ts";
+import { outcomeOf, overdueInMs } from "./outcome.ts";
+
+const agents = (letters) => Array.from(letters, (letter) => `agent:${letter}`);
+
+/** What `reader` is told about a post of `a`. Each letter is a member. */
+function said(stage, { group = "abcd", signed = "", stored = "", retired = "", reader = "a", ...more } = {}) {
+  const { isOverdue = true, isFinal = false, arrival = 1 } = more;
+  const [own] = agents(reader);
+  const members = agents(group).map((agent) => ({ agent, device: agents(retired).includes(agent) ? "retired" : "ok" }));
+  const steps = { stage, signedBy: agents(signed), storedBy: agents(stored), votesNeeded: Math.min(group.length, 3) };
+  const facts = { viewer: { address: own }, members, start: 0, checks: new Map(), unread: new Set() };
+  const row = headerOf(
+    { author: "agent:a", hash: "h", content: [], ...steps },
+    { ...facts, arrivals: new Map([["h", arrival]]) },
+  );
+  const outcome = outcomeOf(row, { own, members, isFinal }, isOverdue);
+  return [outcome.kind, ...(outcome.members ?? [])].join(" ").replaceAll("agent:", "");
+}
+
+test("her own post says whom it waits for, and whether it needs her again", () => {
+  assert.equal(said("recorded"), "notLeft");
+  assert.equal(said("sent"), "needsYou");
+  assert.equal(said("proposed", { signed: "ab" }), "waitsFor c d");
+  assert.equal(said("proposed", { group: "ab", signed: "a" }), "waitsThenNeedsYou b");
+  assert.equal(said("stored", { group: "abc", signed: "abc", stored: "ac" }), "waitsFor b");
+});
+
+test("a retired device is not awaited, and the others need the author's vote in its place", () => {
+  assert.equal(said("proposed", { signed: "a", retired: "d" }), "waitsThenNeedsYou b c");
+});
+
+test("another's post waits only for its author until she has signed it", () => {
+  assert.equal(said("sent", { reader: "b" }), "waitsFor a");
+  assert.equal(said("proposed", { reader: "b", signed: "bc" }), "waitsFor a");
+  assert.equal(said("stored", { reader: "b", group: "ab", signed: "ab", stored: "b" }), "waitsFor a");
+});
+
+test("no wait is shown for a fresh post, for a preview, or in a final state", () => {
+  assert.equal(said("sent", { isOverdue: false }), "sending");
+  assert.equal(said("sent", { reader: "b", isOverdue: false }), "sent");
+  assert.equal(said("sent", { reader: "b", arrival: 0 }), "sent");
+  assert.equal(said("sent", { isFinal: true }), "sent");
+});
+
+test("an old post is overdue at once, and a date in the future delays nothing", () => {
+  assert.deepEqual(
+    [0, 9_000, 1e12, undefined].map((since) => overdueInMs(10_000, since)),
+    [0, 500, 1_500, 1_500],
+  );
+});
+
+test("a long list of awaited members ends with a count", () => {
+  const show = new Presenter(undefined, "en-GB", new Date());
+  assert.equal(show.someNames(agents("abc")), "a, b and c");
+  assert.equal(show.someNames(agents("abcdefg")), "a, b and 5 others");
+});

@@ -1,0 +1,56 @@
+/** A count of signatures tells a person neither whom to ask, nor whether she may leave. This file decides what a post says instead. Does no I/O. */
+import type { PostEvent } from "../../../rules/events.js";
+import type { AgentAddress, Party } from "../../../rules/types.js";
+import { type MemberFacts, partiesOf } from "../../../conversations/rules/membership.js";
+import type { Row } from "../../../conversations/rules/types.js";
+
+/** Most posts are certified within this time, and a person who has pressed Send is still looking. */
+const OVERDUE_MS = 1_500;
+
+/** How long until a post from the time `since` is *overdue*: the chat then says what it waits for. A wrong clock cannot delay that. */
+export const overdueInMs = (now: number, since = now): number => Math.max(Math.min(since, now) + OVERDUE_MS - now, 0);
+
+/** How far a post has come. Each `kind` is also the key of its words. */
+export type Outcome =
+  | { readonly kind: "sending" | "notLeft" | "sent" | "needsYou" | "certified" }
+  | { readonly kind: "waitsFor" | "waitsThenNeedsYou"; readonly members: readonly Party[] }
+  | { readonly kind: "failed"; readonly reason: string };
+
+/** What all posts of a chat share. */
+export interface OutcomeFacts {
+  readonly own: AgentAddress | undefined;
+  readonly members: readonly MemberFacts[];
+  /** Whether the chat is in a state that waiting does not change. */
+  readonly isFinal: boolean;
+}
+
+/** The members that have taken a proposed post's current step, and how many must. */
+export function stepOf(post: PostEvent): { readonly done: readonly AgentAddress[]; readonly needed: number } {
+  return post.stage === "stored"
+    ? { done: post.storedBy, needed: post.votesNeeded }
+    : { done: post.signedBy, needed: post.signaturesNeeded };
+}
+
+/** Until the author has signed, the others can do nothing for a post. */
+function awaitedBy(post: PostEvent, { own, members }: OutcomeFacts): Party[] {
+  const isMissing = (agent: AgentAddress): boolean =>
+    post.signedBy.includes(post.author) ? !stepOf(post).done.includes(agent) : agent === post.author;
+  return partiesOf(members.filter(({ agent, device }) => agent !== own && device !== "retired" && isMissing(agent)));
+}
+
+export function outcomeOf(row: Row, facts: OutcomeFacts, isOverdue: boolean): Outcome {
+  const { status, progress } = row;
+  if (progress === undefined) return { kind: "certified" };
+  if (status === "failed") return { kind: "failed", reason: row.error ?? "" };
+  if (status === "waiting") return { kind: isOverdue ? "notLeft" : "sending" };
+  if (facts.isFinal) return { kind: "sent" };
+  const isOwn = row.author === facts.own;
+  // "Sent" would tell her that she may leave.
+  if (!isOverdue) return { kind: isOwn ? "sending" : "sent" };
+  // A post of a preview has no time yet. The others may have certified it long ago.
+  if (!isOwn && progress.stage === "sent" && row.receivedAt === undefined) return { kind: "sent" };
+  const members = awaitedBy(progress, facts);
+  if (isOwn && row.needsAuthor)
+    return members.length > 0 ? { kind: "waitsThenNeedsYou", members } : { kind: "needsYou" };
+  return members.length > 0 ? { kind: "waitsFor", members } : { kind: "sent" };
+}
