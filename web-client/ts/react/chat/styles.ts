@@ -1,6 +1,6 @@
 /**
  * A chat must look right in an app that adds no CSS. These are its styles. Light and dark follow
- * the page's `color-scheme`. The rules in `:where()` yield to any class of the app.
+ * the page's `color-scheme`.
  */
 
 /**
@@ -22,10 +22,32 @@ const COLOURS = `
 }
 `;
 
-const COMMON = `
-:where(.conclave-chat, .conclave-conversations) {
-  box-sizing: border-box; min-width: 0; color: var(--_text); font-size: 0.9375rem; line-height: 1.45; text-align: start; overflow-wrap: anywhere;
+/**
+ * The outer elements yield to any class of the app, and not to its reset. Tailwind's classes are in a cascade layer, and lose to every rule
+ * outside one. So these rules join `components`, its layer between the reset and the utilities. A layer of our own would come last, and win.
+ *
+ * A reset outside a layer, such as `* { border: 0 }`, would then beat both. `revert-layer` hands those properties back to the layers.
+ */
+const OUTER = `
+@layer components {
+  :where(.conclave-chat, .conclave-conversations) {
+    box-sizing: border-box; min-width: 0; min-height: 0; color: var(--_text); font-size: 0.9375rem; line-height: 1.45; text-align: start; overflow-wrap: anywhere;
+  }
+  :where(.conclave-conversations) { overflow-y: auto; }
+  :where(.conclave-chat) {
+    position: relative; display: flex; flex-direction: column; height: 100%; overflow: hidden;
+    border: 1px solid var(--_line); border-radius: calc(1.75 * var(--_radius)); background: var(--_background);
+  }
 }
+:where(.conclave-chat, .conclave-conversations) {
+  position: revert-layer; display: revert-layer; flex-direction: revert-layer; box-sizing: revert-layer; height: revert-layer; min-width: revert-layer; min-height: revert-layer;
+  overflow: revert-layer; border-radius: revert-layer; background: revert-layer; color: revert-layer;
+  font-size: revert-layer; line-height: revert-layer; text-align: revert-layer; overflow-wrap: revert-layer;
+}
+div:where(.conclave-chat) { border: revert-layer; }
+`;
+
+const COMMON = `
 :where(.conclave-chat, .conclave-conversations) :where(*) { box-sizing: border-box; }
 .conclave-items, .conclave-items > li { margin: 0; padding: 0; list-style: none; }
 :is(.conclave-export, .conclave-notice, .conclave-unsent, .conclave-buttons, .conclave-post, .conclave-bubble) > :is(p, details) { margin: 0; }
@@ -71,7 +93,6 @@ const COMMON = `
 `;
 
 const LIST = `
-:where(.conclave-conversations) { min-height: 0; overflow-y: auto; }
 .conclave-conversations > :is(p, details, .conclave-action) { width: auto; margin: 0.75rem 0.625rem; }
 .conclave-conversations summary { padding-block: 0.5rem; cursor: pointer; }
 .conclave-line {
@@ -94,13 +115,10 @@ const LIST = `
 .conclave-badge > span { position: absolute; width: 1px; height: 1px; overflow: hidden; clip-path: inset(50%); white-space: nowrap; }
 `;
 
+/** In a low chat, the posts shrink first, then the attached files, then the notices. If the field still does not fit, the whole frame scrolls. */
 const FRAME = `
-:where(.conclave-chat) {
-  display: flex; height: 100%; min-height: 0; overflow: hidden;
-  border: 1px solid var(--_line); border-radius: calc(1.75 * var(--_radius)); background: var(--_background);
-}
-.conclave-chat > * { --_inset: max(0.75rem, 2.5%, 50% - 24rem); flex: 1; display: flex; flex-direction: column; min-width: 0; }
-.conclave-chat > .conclave-choose { gap: 0.75rem; align-items: center; justify-content: center; min-height: 12rem; padding: 1rem; color: var(--_quiet); }
+.conclave-chat > * { --_inset: max(0.75rem, 2.5%, 50% - 24rem); flex: auto; display: flex; flex-direction: column; height: 100%; overflow: hidden auto; }
+.conclave-chat > .conclave-choose { gap: 0.75rem; align-items: center; justify-content: center; flex-basis: 12rem; padding: 1rem; color: var(--_quiet); }
 .conclave-bar { flex: none; display: flex; gap: 0.625rem; align-items: center; min-height: 3.5rem; padding: 0.25rem 1rem; border-bottom: 1px solid var(--_line); }
 .conclave-bar > div:has(> h2) { flex: 1; min-width: 0; }
 .conclave-bar h2 { margin: 0; padding: 0; border: 0; color: inherit; font: inherit; font-size: 1rem; line-height: 1.35; letter-spacing: normal; }
@@ -109,12 +127,12 @@ const FRAME = `
 @media (max-width: 30rem) { .conclave-bar > .conclave-faces { display: none; } .conclave-bar .conclave-names { font-size: 0.875rem; } }
 .conclave-bar h2 + p { margin: 0; overflow: hidden; color: var(--_quiet); font-size: 0.8125rem; text-overflow: ellipsis; white-space: nowrap; }
 .conclave-export:not(:empty) {
-  display: grid; gap: 0.5rem; min-height: 0; padding: 0.75rem 1rem; overflow-y: auto;
+  display: grid; gap: 0.5rem; min-height: 3rem; padding: 0.75rem 1rem; overflow-y: auto;
   border-bottom: 1px solid var(--_line); background: var(--_sunken); font-size: 0.8125rem;
 }
 .conclave-export code { display: block; padding: 0; background: none; color: inherit; font-size: inherit; user-select: all; }
 
-.conclave-notices { flex: none; max-height: 40%; overflow-y: auto; }
+.conclave-notices:not(:empty) { min-height: 2.25rem; max-height: 40%; overflow-y: auto; }
 .conclave-notices > * {
   display: flex; flex-wrap: wrap; gap: 0.375rem 0.75rem; align-items: center; padding: 0.625rem var(--_inset);
   background: color-mix(in srgb, var(--_tone, var(--_warning)) 12%, var(--_background)); font-size: 0.8125rem;
@@ -125,7 +143,7 @@ const FRAME = `
 `;
 
 const POSTS = `
-.conclave-timeline { position: relative; flex: 1 1000 24rem; min-height: 3rem; }
+.conclave-timeline { position: relative; flex: 1 1000000 24rem; min-height: 3rem; }
 .conclave-timeline > .conclave-action { position: absolute; bottom: 0.75rem; left: 50%; translate: -50%; border-radius: 2rem; box-shadow: 0 4px 16px -4px #0006; }
 /* Without its own layer, Chromium paints all visible posts again whenever a new one scrolls them. */
 .conclave-scroller {
@@ -214,8 +232,10 @@ const POSTS = `
 `;
 
 const COMPOSER = `
-.conclave-composer { flex: none; display: grid; grid-template-columns: minmax(0, 1fr); padding: 0.5rem var(--_inset) 0.75rem; }
-.conclave-tray { max-height: 30dvh; overflow-y: auto; }
+.conclave-composer { display: contents; }
+.conclave-chat .conclave-composer > * { margin-inline: var(--_inset); }
+.conclave-tray { flex-shrink: 1000; max-height: min(30dvh, 11rem); margin-top: 0.5rem; overflow-y: auto; }
+.conclave-tray:has(> :not([data-state="sending"])) { min-height: 2.5rem; }
 .conclave-tray > *, .conclave-composer > .conclave-alert { margin-bottom: 0.375rem; }
 .conclave-unsent { display: grid; gap: 0.375rem; padding: 0.5rem 0.625rem; overflow: hidden; border: 1px dashed var(--_edge); border-radius: calc(1.5 * var(--_radius)); }
 .conclave-unsent > p { max-height: 2lh; overflow: hidden; white-space: pre-wrap; }
@@ -225,11 +245,11 @@ const COMPOSER = `
 .conclave-unsent[data-state="sending"] { animation: conclave-late 0s 0.4s backwards; }
 @keyframes conclave-late { from { max-height: 0; margin: 0; padding: 0; border-width: 0; } }
 
-.conclave-field { display: flex; align-items: end; padding: 0.25rem; border: 1px solid var(--_edge); border-radius: calc(3 * var(--_radius)); }
+.conclave-field { display: flex; align-items: end; flex: none; margin-bottom: 0.75rem; padding: 0.25rem; border: 1px solid var(--_edge); border-radius: calc(3 * var(--_radius)); }
 .conclave-field:has(textarea:focus) { outline: 2px solid var(--_accent); outline-offset: -1px; }
 /* A phone zooms in on a field with a smaller font. */
 .conclave-chat .conclave-field > textarea {
-  flex: 1; min-width: 0; min-height: 0; max-height: 25dvh; margin: 0; padding: 0.5rem 0.25rem; border: 0; outline: 0; box-shadow: none;
+  flex: 1; min-width: 0; min-height: 0; max-height: min(25dvh, 8.5rem); margin: 0; padding: 0.5rem 0.25rem; border: 0; outline: 0; box-shadow: none;
   background: none; color: inherit; font: inherit; font-size: 1rem; line-height: 1.5; resize: none;
 }
 .conclave-field > ::placeholder { color: var(--_quiet); }
@@ -244,7 +264,7 @@ const COMPOSER = `
 .conclave-field svg { width: 1.25rem; height: 1.25rem; fill: none; stroke: currentColor; stroke-width: 2; stroke-linecap: round; stroke-linejoin: round; }
 `;
 
-const CHAT_STYLES = /* @__PURE__ */ [COLOURS, COMMON, LIST, FRAME, POSTS, COMPOSER].join("");
+const CHAT_STYLES = /* @__PURE__ */ [COLOURS, OUTER, COMMON, LIST, FRAME, POSTS, COMPOSER].join("");
 
 const sheets = new WeakSet<CSSStyleSheet>();
 
