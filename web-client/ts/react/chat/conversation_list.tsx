@@ -28,8 +28,8 @@ export interface ConversationListProps extends ChatAppearance {
 function FileName({ name }: { readonly name: string }): ReactNode {
   const [stem, ending] = name.split(/(?=\.[^.]*$)/);
   return (
-    <bdi dir="ltr" translate="no">
-      <span>{stem}</span>
+    <bdi className="conclave-last-file" dir="ltr" translate="no">
+      <span dir="auto">{stem}</span>
       {ending}
     </bdi>
   );
@@ -40,11 +40,11 @@ function Preview({ summary: { last, members }, show }: Pick<LineItemProps, "summ
   const author = last.mine ? show.words.you : members.length > 1 && show.name(last.from);
   const fileName = last.text === "" ? last.fileName : undefined;
   return (
-    <span className={fileName && "conclave-last-file"}>
+    <>
       {author && <bdi>{author}</bdi>}
       {author && ": "}
       {fileName === undefined ? <bdi>{last.text}</bdi> : <FileName name={fileName} />}
-    </span>
+    </>
   );
 }
 

@@ -104,10 +104,14 @@ const LIST = `
 .conclave-line > .conclave-faces { grid-row: 1 / 3; }
 .conclave-when { color: var(--_quiet); font-size: 0.75rem; white-space: nowrap; }
 .conclave-when > b { color: var(--_warning); font-weight: 600; }
-.conclave-last { grid-column: 2; overflow: hidden; color: var(--_quiet); font-size: 0.8125rem; text-overflow: ellipsis; white-space: nowrap; }
-.conclave-last-file, .conclave-last-file > [dir] { display: flex; white-space: pre; }
-.conclave-last-file > [dir] { flex: 1; min-width: 50%; }
-.conclave-last-file > bdi, .conclave-last-file > [dir] > span { overflow: hidden; text-overflow: ellipsis; }
+.conclave-last { grid-column: 2; display: flex; overflow: hidden; color: var(--_quiet); font-size: 0.8125rem; white-space: pre; }
+/* A line cuts at the end of the page's direction, where a text of the other direction starts. So each text is a box that cuts itself. */
+.conclave-last > bdi, .conclave-last-file > span, :is(.conclave-line, .conclave-author) > .conclave-names bdi {
+  display: inline-block; max-width: 100%; overflow: hidden; text-overflow: ellipsis; vertical-align: bottom; white-space: nowrap;
+}
+.conclave-last > bdi:last-child { flex: 1 0 50%; max-width: max-content; }
+.conclave-last > b ~ bdi:last-child { flex-basis: 25%; }
+.conclave-last > .conclave-last-file { display: flex; }
 .conclave-last:last-child { grid-column: 2 / 4; }
 .conclave-badge {
   justify-self: end; padding: 0 0.45rem; border-radius: 1rem; background: var(--_accent); color: var(--_background); font-size: 0.75rem; font-weight: 600;
