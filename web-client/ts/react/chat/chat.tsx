@@ -15,12 +15,13 @@ import { ExportPanel, useExport } from "./export.js";
 import { Faces, Names } from "./names.js";
 import { Notices, useWarnings } from "./notices.js";
 import { useIsOverdue } from "./outcome.js";
-import { type ChatAppearance, type Presenter, usePresenter } from "./presenter.js";
+import type { ChatAppearance, Presenter } from "./presenter.js";
 import { withStyles } from "./styles.js";
 import { isFinal, noticesOf, offersBlock, writingOf } from "./rules/notices.js";
 import { Alert, Button, useTask } from "./task.js";
 import { Timeline } from "./timeline.js";
 import { useLastingGap } from "./use_lasting_gap.js";
+import { usePresenter } from "./use_presenter.js";
 import { useReadProgress } from "./use_read_progress.js";
 
 /** The props of {@link Chat}. */

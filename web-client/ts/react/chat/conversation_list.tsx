@@ -7,11 +7,12 @@ import { useConversations } from "../use_conversations.js";
 import { useStableCallback } from "../use_stable_callback.js";
 import { Faces, Names } from "./names.js";
 import { useIsOverdue } from "./outcome.js";
-import { type ChatAppearance, type Presenter, usePresenter } from "./presenter.js";
+import type { ChatAppearance, Presenter } from "./presenter.js";
 import { withStyles } from "./styles.js";
 import { timesOf } from "./rules/post.js";
 import { Alert, Button } from "./task.js";
 import { useDraft } from "./use_draft.js";
+import { usePresenter } from "./use_presenter.js";
 
 /** Strangers choose how many conversations there are, so the list grows only on request. */
 const LINES_PER_PAGE = 25;

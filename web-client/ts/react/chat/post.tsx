@@ -41,7 +41,7 @@ function Time({ row, show }: Pick<PostProps, "row" | "show">): ReactNode {
   if (time === undefined) return claim !== undefined && <span className="conclave-time">{claim}</span>;
   const text = claim === undefined ? show.time(time) : `${show.time(time)} (${claim})`;
   return (
-    <time className="conclave-time" dateTime={new Date(time).toISOString()}>
+    <time className="conclave-time" dateTime={new Date(time).toJSON()}>
       {text}
     </time>
   );

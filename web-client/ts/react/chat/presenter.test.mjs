@@ -1,0 +1,49 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Presenter } from "./presenter.ts";
+import { CHAT_WORDS } from "./words.ts";
+
+function presenterOf(props) {
+  const invalid = [];
+  return { show: new Presenter(props, new Date(0), (value) => invalid.push(value)), invalid };
+}
+
+function fail() {
+  throw new Error("no translation");
+}
+
+const say = (word) => (typeof word === "function" ? word("agent:shop", "a", "b") : word);
+
+test("every word falls back to its default if it has another type, returns one, or throws", () => {
+  for (const [name, fallback] of Object.entries(CHAT_WORDS)) {
+    const values = [undefined, null, 1, {}, () => null, () => ({}), async () => "late", fail];
+    values.push(typeof fallback === "string" ? () => "text" : "text");
+    if (name !== "tag") values.push(() => undefined);
+    for (const property of [{ get: fail }, ...values.map((value) => ({ value }))]) {
+      const { show, invalid } = presenterOf({ words: Object.defineProperty({}, name, property) });
+      assert.equal(say(show.words[name]), say(fallback), name);
+      assert.deepEqual([...new Set(invalid)], [`words.${name}`]);
+    }
+  }
+});
+
+test("a word that fails for one user still names the others, and a tag may be left out", () => {
+  const { show, invalid } = presenterOf({ words: { party: (id) => ({ "user:a": "Ann" })[id], tag: () => undefined } });
+  assert.deepEqual([show.name("user:b"), show.name("user:a"), show.words.tag("agent:shop")], ["b", "Ann", undefined]);
+  assert.deepEqual(invalid, ["words.party"]);
+});
+
+test("an invalid locale, or words that are no object, give the defaults", () => {
+  const textsOf = ({ show }) => [show.time(1), show.size(1_500), show.names(["user:a", "user:b"])];
+  for (const props of [{ locale: "de_CH" }, { locale: "" }, { locale: null }, { words: null }, { words: "de" }]) {
+    const made = presenterOf(props);
+    assert.deepEqual(textsOf(made), textsOf(presenterOf({})));
+    assert.deepEqual(made.invalid, Object.keys(props));
+  }
+});
+
+test("a time that is no date is shown as unknown", () => {
+  const { show, invalid } = presenterOf({});
+  assert.deepEqual([show.time(NaN), show.time(9e15)], ["?", "?"]);
+  assert.deepEqual(invalid, ["time", "time"]);
+});
