@@ -278,7 +278,7 @@ describe("the code that we show", () => {
     await page.getByRole("heading", { name: "Bobs Laden" }).waitFor();
     await page.getByRole("textbox", { name: "Nachricht" }).fill("Guten Tag");
     await page.keyboard.press("Enter");
-    await page.getByText(/^\d?\d:\d\dBeglaubigt$/).waitFor();
+    await page.getByText(/^\d?\d:\d\d Beglaubigt$/).waitFor();
     const styles = await page.locator(".conclave-bubble").evaluate((bubble) => {
       const { backgroundColor, borderRadius, fontSize } = getComputedStyle(bubble);
       return [backgroundColor, borderRadius, fontSize, bubble.closest(".shop-chat").offsetHeight];

@@ -202,7 +202,7 @@ const POSTS = `
 }
 .conclave-receipt::-webkit-details-marker { display: none; }
 .conclave-post[data-mine] .conclave-receipt { flex-direction: row-reverse; margin-inline-start: auto; }
-.conclave-time { margin-inline-end: 0.5rem; }
+.conclave-time { margin-inline-end: 0.25rem; }
 .conclave-outcome { color: var(--_warning); }
 .conclave-receipt:hover .conclave-outcome { text-decoration: underline; }
 .conclave-post[data-status="certified"] .conclave-outcome { color: var(--_accent); }
