@@ -431,6 +431,11 @@ describe("the code that we show", () => {
     await second.getByLabel("Message").fill("from the second");
     await second.getByText("Send", { exact: true }).click();
     for (const page of [first, second]) for (const text of ["to both", "from the second"]) await shows(page, text);
+    await first.getByLabel("Message").pressSequentially("by Enter\n");
+    await shows(first, "by Enter");
+    await (await context.newCDPSession(first)).send("Emulation.setTouchEmulationEnabled", { enabled: true });
+    await first.keyboard.type("on a\nphone");
+    assert.equal(await first.getByLabel("Message").inputValue(), "on a\nphone");
     await first.close();
     await send("starter", "to the last");
     await shows(second, "to the last");

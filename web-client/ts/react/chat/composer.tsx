@@ -6,24 +6,21 @@ import type { Row } from "../../conversations/rules/types.js";
 import type { ConversationActions } from "../../conversations/types.js";
 import { FileCard } from "./files.js";
 import type { Presenter } from "./presenter.js";
+import { isSendKey } from "./rules/enter_key.js";
 import type { Writing } from "./rules/notices.js";
 import { Alert, Button } from "./task.js";
 import { Unsent } from "./unsent.js";
 import { useDraft } from "./use_draft.js";
 
-/** The `keyCode` of a key that an input method has handled (UI Events, "Legacy key models"). */
-const INPUT_METHOD_KEY_CODE = 229;
-
 const ATTACH_ICON = "M12 5v14M5 12h14";
 const SEND_ICON = "M12 19V5M6 11l6-6 6 6";
 
-/** Safari ends a composition before the `keydown` of the Enter that ended it, so `isComposing` alone misses that key. */
-const isFromInputMethod = (event: KeyboardEvent): boolean =>
-  event.isComposing || event.keyCode === INPUT_METHOD_KEY_CODE;
+/** A phone or a tablet. A laptop's main pointer is its trackpad, also if it has a touch screen. */
+const isTouchDevice = (): boolean => matchMedia("(pointer: coarse)").matches;
 
 /** On a touch screen, the keyboard would cover the posts. */
 function focusUnlessTouch(field: HTMLElement | null): void {
-  if (!matchMedia("(pointer: coarse)").matches) field?.focus({ preventScroll: true });
+  if (!isTouchDevice()) field?.focus({ preventScroll: true });
 }
 
 function Icon({ path }: { readonly path: string }): ReactNode {
@@ -61,6 +58,8 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
   const field = useRef<HTMLTextAreaElement>(null);
   const picker = useRef<HTMLInputElement>(null);
   const isComposing = useRef(false);
+  // No browser says which keyboard a key is from. On a laptop, a finger or a pen in the field may have opened the one on the screen.
+  const wasTapped = useRef(false);
   useEffect(() => {
     if (autoFocus) focusUnlessTouch(field.current);
   }, [autoFocus]);
@@ -133,14 +132,15 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
           rows={1}
           dir="auto"
           placeholder={words.placeholder}
-          enterKeyHint="send"
+          enterKeyHint="enter"
           aria-label={words.message}
           aria-invalid={draft.isTooLong}
           onChange={({ target }) => store.edit({ text: target.value }, getSeen())}
           onCompositionStart={() => (isComposing.current = true)}
           onCompositionEnd={() => (isComposing.current = false)}
+          onPointerDown={({ pointerType }) => (wasTapped.current = pointerType !== "mouse")}
           onKeyDown={(event) => {
-            if (event.key === "Enter" && !event.shiftKey && !isFromInputMethod(event.nativeEvent)) submit(event);
+            if (isSendKey(event.nativeEvent, { isTouch: wasTapped.current || isTouchDevice() })) submit(event);
           }}
         />
         <button

@@ -78,7 +78,7 @@ function chat(endpoint) {
   element("send").onsubmit = (event) => {
     event.preventDefault();
     showText("");
-    const field = event.target.elements.text;
+    const field = element("text");
     const text = field.value;
     field.value = "";
     talk.send(text, { shown }).catch((error) => {
@@ -87,6 +87,15 @@ function chat(endpoint) {
       showProblem(error);
     });
   };
+  // A post is final, and a touch screen has no Shift+Enter. So there Enter makes a new line. 229 is a key of an input method.
+  element("text").onkeydown = (event) => {
+    const isNewLine = event.shiftKey || matchMedia("(pointer: coarse)").matches;
+    if (event.key !== "Enter" || isNewLine || event.isComposing || event.keyCode === 229) return;
+    event.preventDefault();
+    element("submit").click();
+  };
+  // The field keeps the focus, so a phone's keyboard stays open.
+  element("submit").onmousedown = (event) => event.preventDefault();
   element("older").onclick = () => talk.loadOlder().catch(showProblem);
   element("export").onclick = () => save(talk).catch(showProblem);
   element("chat").hidden = false;
