@@ -2,7 +2,7 @@
  * A chat that can become evidence must show all that a post says, and sign only what its user has seen. Each app would get that wrong in
  * its own way. So `<Chat>` shows a conversation for the app. This file arranges its parts.
  */
-import { type ReactNode, useId } from "react";
+import { type ReactNode, type Ref, useId } from "react";
 import type { Address, AgentAddress } from "../../rules/types.js";
 import { isOwn, partiesOf } from "../../conversations/rules/membership.js";
 import { postsNeeding } from "../../conversations/rules/needs_author.js";
@@ -21,6 +21,7 @@ import { isFinal, noticesOf, offersBlock, writingOf } from "./rules/notices.js";
 import { Alert, Button, useTask } from "./task.js";
 import { Timeline } from "./timeline.js";
 import { useLastingGap } from "./use_lasting_gap.js";
+import { type Attach, useFileDrop } from "./use_file_drop.js";
 import { usePresenter } from "./use_presenter.js";
 import { useReadProgress } from "./use_read_progress.js";
 
@@ -60,8 +61,9 @@ export function Chat(props: ChatProps): ReactNode {
   const show = usePresenter(props);
   const { words } = show;
   const [{ error }, { lastAddress: own }] = useSession((state) => state);
+  const { effect, attachRef, handlers } = useFileDrop();
   return (
-    <div ref={withStyles} className={`conclave-chat ${className}`}>
+    <div ref={withStyles} className={`conclave-chat ${className}`} {...handlers}>
       {address === undefined || address === null ? (
         <div className="conclave-choose">
           {error ? <Alert text={words.error(error)} /> : words.choose}
@@ -69,7 +71,19 @@ export function Chat(props: ChatProps): ReactNode {
         </div>
       ) : (
         // With this key, nothing passes from one conversation to the next.
-        <Conversation key={`${own} ${address}`} {...props} address={address} own={own} show={show} />
+        <Conversation
+          key={`${own} ${address}`}
+          {...props}
+          address={address}
+          own={own}
+          attachRef={attachRef}
+          show={show}
+        />
+      )}
+      {effect && (
+        <div className="conclave-drop" data-effect={effect}>
+          {effect === "copy" ? words.dropHere : words.noDrop}
+        </div>
       )}
     </div>
   );
@@ -78,6 +92,7 @@ export function Chat(props: ChatProps): ReactNode {
 interface ConversationProps extends ChatProps {
   readonly address: Address;
   readonly own: AgentAddress | undefined;
+  readonly attachRef: Ref<Attach | undefined>;
   readonly show: Presenter;
 }
 
@@ -149,6 +164,7 @@ function Conversation(props: ConversationProps): ReactNode {
           getSeen={progress.getSeen}
           send={send}
           onSubmit={progress.onAnswer}
+          attachRef={props.attachRef}
           autoFocus={autoFocus}
           show={show}
         />

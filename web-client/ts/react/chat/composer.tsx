@@ -1,16 +1,30 @@
 /** The message field of a chat, with the files of the next post, and the posts that are not stored yet. A `DraftStore` has its state. */
-import { memo, type ReactNode, type SyntheticEvent, useEffect, useLayoutEffect, useRef } from "react";
+import {
+  memo,
+  type ClipboardEvent,
+  type ReactNode,
+  type Ref,
+  type SyntheticEvent,
+  useEffect,
+  useImperativeHandle,
+  useLayoutEffect,
+  useRef,
+  useState,
+} from "react";
 import { safeFileName } from "../../rules/content/file_name.js";
 import type { Address } from "../../rules/types.js";
 import type { Row } from "../../conversations/rules/types.js";
 import type { ConversationActions } from "../../conversations/types.js";
 import { FileCard } from "./files.js";
 import type { Presenter } from "./presenter.js";
+import { RefusedFiles } from "./refused_files.js";
+import { addFiles, isTextPaste, type OfferedFile, type Refusals } from "./rules/attachments.js";
 import { isSendKey } from "./rules/enter_key.js";
 import type { Writing } from "./rules/notices.js";
 import { Alert, Button } from "./task.js";
 import { Unsent } from "./unsent.js";
 import { useDraft } from "./use_draft.js";
+import { type Attach, offeredFiles } from "./use_file_drop.js";
 
 const ATTACH_ICON = "M12 5v14M5 12h14";
 const SEND_ICON = "M12 19V5M6 11l6-6 6 6";
@@ -47,14 +61,17 @@ interface ComposerProps {
   readonly getSeen: () => readonly Row[] | undefined;
   readonly send: ConversationActions["send"];
   readonly onSubmit: () => void;
+  /** Gets the function that takes dropped files. */
+  readonly attachRef: Ref<Attach | undefined>;
   readonly autoFocus: boolean;
   readonly show: Presenter;
 }
 
 export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerProps): ReactNode {
-  const { address, writing, getSeen, send, onSubmit, autoFocus, show } = props;
+  const { address, writing, getSeen, send, onSubmit, attachRef, autoFocus, show } = props;
   const { words } = show;
   const [draft, store] = useDraft(address);
+  const [refusals, setRefusals] = useState<Refusals | undefined>(undefined);
   const field = useRef<HTMLTextAreaElement>(null);
   const picker = useRef<HTMLInputElement>(null);
   const isComposing = useRef(false);
@@ -66,6 +83,7 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
   useLayoutEffect(() => {
     if (field.current) fitToText(field.current);
   }, [draft.text]);
+  useImperativeHandle(attachRef, () => (writing === "closed" ? undefined : attach));
   // A text stays in sight also if it can no longer be sent.
   if (writing === "closed" && draft.isEmpty) return null;
 
@@ -77,11 +95,23 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
       field.current?.blur();
       field.current?.focus();
     }
+    setRefusals(undefined);
     if (store.submit(send, getSeen() ?? [])) onSubmit();
   }
-  function setFiles(files: readonly File[]): void {
+  function setFiles(files: readonly File[], refused?: Refusals): void {
+    setRefusals(refused);
     store.edit({ files }, getSeen());
     focusUnlessTouch(field.current);
+  }
+  function attach(offered: readonly OfferedFile[]): void {
+    const added = addFiles(draft.files, offered);
+    setFiles(added.files, added.refusals);
+  }
+  function onPaste(event: ClipboardEvent): void {
+    const { clipboardData } = event;
+    if (isTextPaste(clipboardData.getData("text/plain"), [...clipboardData.files])) return;
+    event.preventDefault();
+    attach(offeredFiles(clipboardData));
   }
   // The pressed button will go.
   const andFocus = (act: () => void) => () => (act(), focusUnlessTouch(field.current));
@@ -110,6 +140,7 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
           </FileCard>
         ))}
       </div>
+      {refusals && <RefusedFiles refusals={refusals} show={show} />}
       {draft.isTooLong && <Alert text={words.tooLong} />}
       <div className="conclave-field">
         <button type="button" aria-label={words.attach} title={words.attach} onClick={() => picker.current?.click()}>
@@ -121,7 +152,7 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
           multiple
           hidden
           onChange={({ target }) => {
-            setFiles([...draft.files, ...(target.files ?? [])]);
+            attach(Array.from(target.files ?? [], (file) => ({ file, isFolder: false })));
             // Otherwise choosing the same file again would cause no event.
             target.value = "";
           }}
@@ -136,6 +167,7 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
           aria-label={words.message}
           aria-invalid={draft.isTooLong}
           onChange={({ target }) => store.edit({ text: target.value }, getSeen())}
+          onPaste={onPaste}
           onCompositionStart={() => (isComposing.current = true)}
           onCompositionEnd={() => (isComposing.current = false)}
           onPointerDown={({ pointerType }) => (wasTapped.current = pointerType !== "mouse")}

@@ -123,6 +123,11 @@ const LIST = `
 const FRAME = `
 .conclave-chat > * { --_inset: max(0.75rem, 2.5%, 50% - 24rem); flex: auto; display: flex; flex-direction: column; height: 100%; overflow: hidden auto; }
 .conclave-chat > .conclave-choose { gap: 0.75rem; align-items: center; justify-content: center; flex-basis: 12rem; padding: 1rem; color: var(--_quiet); }
+.conclave-chat > .conclave-drop {
+  position: absolute; inset: 0.375rem; justify-content: center; height: auto; border: 2px dashed; border-radius: var(--_radius); pointer-events: none;
+  background: color-mix(in srgb, var(--_background) 94%, transparent); color: var(--_accent); font-weight: 600; text-align: center;
+}
+.conclave-chat > .conclave-drop[data-effect="none"] { color: var(--_quiet); }
 .conclave-bar { flex: none; display: flex; gap: 0.625rem; align-items: center; min-height: 3.5rem; padding: 0.25rem 1rem; border-bottom: 1px solid var(--_line); }
 .conclave-bar > div:has(> h2) { flex: 1; min-width: 0; }
 .conclave-bar h2 { margin: 0; padding: 0; border: 0; color: inherit; font: inherit; font-size: 1rem; line-height: 1.35; letter-spacing: normal; }

@@ -119,6 +119,18 @@ export interface ChatWords {
   readonly send: string;
   /** The label of the button that chooses files. */
   readonly attach: string;
+  /** Covers the chat while files are dragged over it. */
+  readonly dropHere: string;
+  /** The same, if the person cannot write. */
+  readonly noDrop: string;
+  /** Names the first files that were left out, and counts the others. One of the next three follows. */
+  readonly notAttached: (files: string, more: number) => string;
+  /** For a dropped or pasted folder. */
+  readonly noFolders: string;
+  /** For a file that is too large. */
+  readonly fileSizeLimit: (size: string) => string;
+  /** For more files than one post takes. */
+  readonly fileCountLimit: (count: number) => string;
   /** For a text of more than about 31,000 bytes. */
   readonly tooLong: string;
   /** Stands before the reason why a post was not stored, and marks its conversation in the list. */
@@ -329,6 +341,12 @@ export const CHAT_WORDS: ChatWords = {
   placeholder: "Write a message",
   send: "Send",
   attach: "Attach a file",
+  dropHere: "Drop files to attach them",
+  noDrop: "Files cannot be attached here",
+  notAttached: (files, more) => `Not attached: ${files}${more > 0 ? ` (and ${more} more)` : ""}.`,
+  noFolders: "Choose the files in a folder, or make a ZIP file of it.",
+  fileSizeLimit: (size) => `A file may have up to ${size}.`,
+  fileCountLimit: (count) => `A post may have up to ${count} files.`,
   tooLong: "This text is too long for one post. Send it in parts, or as a file.",
   notSent: "Not sent.",
   maybeSent: "This may have been sent. Look for it above before you send it again.",

@@ -1,0 +1,29 @@
+/** Says which files have not joined the draft, and why. */
+import type { ReactNode } from "react";
+import { FILE_BYTES_MAX } from "../../rules/content/fields.js";
+import { safeFileName } from "../../rules/content/file_name.js";
+import type { Presenter } from "./presenter.js";
+import { ATTACHMENTS_MAX, type RefusalReason, type Refusals } from "./rules/attachments.js";
+import { Alert } from "./task.js";
+
+/** One drop can have thousands of files. */
+const NAMES_MAX = 3;
+
+interface RefusedFilesProps {
+  readonly refusals: Refusals;
+  readonly show: Presenter;
+}
+
+export function RefusedFiles({ refusals, show }: RefusedFilesProps): ReactNode {
+  const { words } = show;
+  const advice: Record<RefusalReason, string> = {
+    folder: words.noFolders,
+    "too-large": words.fileSizeLimit(show.size(FILE_BYTES_MAX)),
+    "too-many": words.fileCountLimit(ATTACHMENTS_MAX),
+  };
+  return Array.from(refusals, ([reason, files]) => {
+    const names = files.slice(0, NAMES_MAX).map(({ name }) => safeFileName(name));
+    const refused = words.notAttached(show.list(names), files.length - names.length);
+    return <Alert key={reason} text={`${refused} ${advice[reason]}`} />;
+  });
+}

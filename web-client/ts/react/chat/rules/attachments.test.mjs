@@ -1,0 +1,22 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { FILE_BYTES_MAX } from "../../../rules/content/fields.ts";
+import { addFiles, ATTACHMENTS_MAX, isTextPaste } from "./attachments.ts";
+
+test("a draft takes files up to its limits, and a refused one uses up no room", () => {
+  const attached = Array(ATTACHMENTS_MAX - 1).fill({ size: 1 });
+  const [folder, huge, largest, ...rest] = [0, FILE_BYTES_MAX + 1, FILE_BYTES_MAX, 2, 3].map((size) => ({ size }));
+  const offered = [folder, huge, largest, ...rest].map((file) => ({ file, isFolder: file === folder }));
+  const { files, refusals } = addFiles(attached, offered);
+  assert.deepEqual(files, [...attached, largest]);
+  assert.deepEqual(Object.fromEntries(refusals), { folder: [folder], "too-large": [huge], "too-many": rest });
+});
+
+test("a paste is a text if its picture comes from an office app, and not from a file manager", () => {
+  const picture = { name: "image.png", type: "image/png" };
+  assert.equal(isTextPaste("5 million", []), true);
+  assert.equal(isTextPaste("5 million", [picture]), true);
+  assert.equal(isTextPaste("", [picture]), false);
+  assert.equal(isTextPaste("/home/ann/image.png\n", [picture]), false);
+  assert.equal(isTextPaste("offer", [{ name: "offer.pdf", type: "application/pdf" }]), false);
+});
