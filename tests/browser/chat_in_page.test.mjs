@@ -1,0 +1,316 @@
+// The chat stands in somebody else's page: under that page's CSS, with its words, and with its users' fingers, files and screen readers.
+// The tests share one page, whose Content Security Policy allows no inline styles.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { after, before, describe, test } from "node:test";
+import { build } from "esbuild";
+import { compile } from "tailwindcss";
+import { Endpoint, FILE_BYTES_MAX } from "../../target/client-package/dist/node.js";
+import { watch } from "../support/browser.mjs";
+import { showsCertified } from "../support/chat_page.mjs";
+import { makeProject, root, serve } from "../support/project.mjs";
+import { read } from "../support/samples.mjs";
+import { inBrowser } from "../support/suite.mjs";
+import { SOON_MS, until } from "../support/until.mjs";
+
+const DIST = "node_modules/@conclave/client/dist";
+
+/** `draw` gives its props to both components. */
+const appOf = (url) => `
+  import { Chat, ConclaveProvider, ConversationList } from "@conclave/client/react";
+  import { flushSync } from "react-dom";
+  import { createRoot } from "react-dom/client";
+  const app = createRoot(document.querySelector("main"));
+  window.warnings = [];
+  window.draw = (props) => flushSync(() => app.render(
+    <ConclaveProvider url="${url}" name="ann" worker={false} logger={{ warn: (line) => warnings.push(line) }}>
+      <Chat address="agent:ben" {...props} />
+      <ConversationList onSelect={() => {}} {...props} />
+    </ConclaveProvider>
+  ));
+  draw();`;
+
+/** Each list of classes, and a style that it must give. */
+const UTILITIES = [
+  ["h-96", "height", "384px"],
+  ["min-h-200", "height", "800px"],
+  ["w-80", "width", "320px"],
+  ["min-w-80", "minWidth", "320px"],
+  ["hidden", "display", "none"],
+  ["fixed", "position", "fixed"],
+  ["flex-1", "flexGrow", "1"],
+  ["rounded-none", "borderRadius", "0px"],
+  ["border-0", "borderWidth", "0px"],
+  ["border-4", "borderWidth", "4px"],
+  ["bg-black", "backgroundColor", "rgb(0, 0, 0)"],
+  ["text-xl", "fontSize", "20px"],
+  ["[--conclave-text:red]", "color", "rgb(255, 0, 0)"],
+];
+const LOW_CHATS = ["h-96", "max-h-96", "h-96 block"];
+
+describe("a chat in an app's page", () => {
+  const suite = inBrowser({ shards: 1, variables: { CONCLAVE_ALLOWED_ORIGINS: "*", CONCLAVE_FILES_ENABLED: "true" } });
+  const project = makeProject({
+    "index.html": `<!doctype html><link rel="stylesheet"><main></main><script type="module" src="${DIST}/page.js"></script>`,
+    "none.css": "",
+    "preflight.css": read("node_modules/tailwindcss/preflight.css"),
+    "elements.css": "div, span, p, h2, ol, ul, li, details, summary { margin: 0; padding: 0; border: 0 }",
+    "offer.txt": "5 million",
+    "folder/inner.txt": "x",
+    "huge.bin": "",
+  });
+  const fileAt = (name) => path.join(project.path, name);
+  let server, page, cdp, said, ben, field;
+
+  before(async () => {
+    const { url } = suite.deployment;
+    const tailwind = await compile(read("node_modules/tailwindcss/index.css"));
+    const classes = [...UTILITIES.map(([name]) => name), ...LOW_CHATS.flatMap((names) => names.split(" "))];
+    project.write("tailwind.css", tailwind.build(classes));
+    fs.truncateSync(fileAt("huge.bin"), FILE_BYTES_MAX + 1);
+    await build({
+      stdin: { contents: appOf(url), loader: "jsx", resolveDir: project.path },
+      nodePaths: [path.join(root, "node_modules")],
+      jsx: "automatic",
+      bundle: true,
+      format: "esm",
+      // Beside the wasm module.
+      outfile: fileAt(`${DIST}/page.js`),
+    });
+    server = await serve(project.path, { "content-security-policy": "style-src 'self'" });
+    const permissions = ["clipboard-read", "clipboard-write"];
+    const context = await suite.browser.newContext({ permissions, viewport: { width: 400, height: 1200 } });
+    page = await context.newPage();
+    page.setDefaultTimeout(SOON_MS);
+    said = watch(page, "ann");
+    cdp = await context.newCDPSession(page);
+    field = page.getByRole("textbox", { name: "Message" });
+    ben = await Endpoint.open({ url, name: "ben", store: ":memory:" });
+    await page.goto(server.url);
+    await until("Ann to register", () => ben.isRegistered("agent:ann"));
+    await receive("I offer 5 million");
+  });
+  after(async () => {
+    await Promise.all([ben?.close(), server?.stop()]);
+    project.remove();
+  });
+
+  const draw = (props) => page.evaluate((props) => window.draw(props), props);
+  const attached = () => page.locator(".conclave-tray > .conclave-attachment bdi").allTextContents();
+  const hasAttached = (...names) => until(names.join(), async () => String(await attached()) === String(names));
+
+  async function receive(content, text = content) {
+    await ben.send("agent:ann", content);
+    await showsCertified(page, text);
+    await page.locator(".conclave-last", { hasText: text.slice(0, 20) }).waitFor();
+  }
+
+  const useSheet = (href) =>
+    page
+      .locator("link")
+      .evaluate((link, href) => new Promise((onload) => Object.assign(link, { onload, href })), `${href}?${sheets++}`);
+  let sheets = 0;
+
+  /** A test that begins with the default props and an empty draft, and in which the page reports no error. */
+  const check = (name, run) =>
+    test(name, async () => {
+      await draw();
+      await field.fill("");
+      while ((await attached()).length > 0) await page.locator(".conclave-tray button").first().press("Enter");
+      await run();
+      assert.deepEqual(said.splice(0), []);
+    });
+
+  check("a reset changes nothing, in a layer or outside", async () => {
+    await draw({ className: "any" });
+    const looksWith = async (sheet) => {
+      await useSheet(sheet);
+      const parts = page.locator(".any, .conclave-bubble, .conclave-line, .conclave-field, .conclave-bar > button, h2");
+      const styles = ["display", "borderWidth", "borderRadius", "padding", "backgroundColor", "fontSize"];
+      return parts.evaluateAll(
+        (all, names) => all.map((one) => names.map((name) => getComputedStyle(one)[name])),
+        styles,
+      );
+    };
+    const plain = await looksWith("none.css");
+    for (const sheet of ["tailwind.css", "preflight.css", "elements.css"])
+      assert.deepEqual(await looksWith(sheet), plain, sheet);
+  });
+
+  check("Tailwind's utilities win on both components", async () => {
+    await useSheet("tailwind.css");
+    for (const [className, style, value] of UTILITIES) {
+      await draw({ className });
+      const both = page.locator("main > *");
+      const values = await both.evaluateAll((all, name) => all.map((one) => getComputedStyle(one)[name]), style);
+      assert.deepEqual(values, [value, value], className);
+    }
+  });
+
+  check("at 384 pixels, a notice, many files and a long text leave the field in sight", async () => {
+    await useSheet("tailwind.css");
+    await page.locator("[type=file]").setInputFiles(Array(6).fill(fileAt("offer.txt")));
+    await field.fill("a line\n".repeat(30));
+    for (const className of LOW_CHATS) {
+      await draw({ className, isEnded: true });
+      const chat = await page.locator(".conclave-chat").boundingBox();
+      assert.equal(chat.height, 384, className);
+      for (const part of ["bar", "timeline", "notices", "tray", "field"]) {
+        const { y, height } = await page.locator(`.conclave-${part}`).boundingBox();
+        assert.ok(height >= 32 && y >= chat.y && y + height <= chat.y + chat.height, `${className}: ${part}`);
+      }
+    }
+  });
+
+  /** The name that the browser gives to a screen reader. Playwright would compute its own. */
+  async function nameOf(expression) {
+    const { objectId } = (await cdp.send("Runtime.evaluate", { expression })).result;
+    const { nodes } = await cdp.send("Accessibility.getPartialAXTree", { objectId, fetchRelatives: false });
+    return nodes[0].name.value.replace(/\s+/g, " ").trim();
+  }
+
+  check("the arrow keys reach a post by its author, text, files and warnings", async () => {
+    const file = await ben.attach(new File(["x"], "terms.pdf"));
+    await receive([{ type: "text", text: `${"Long terms. ".repeat(200)}pay \u202e001` }, file], "Long terms.");
+    await page.locator(".conclave-receipt").last().focus();
+    const long = await nameOf("document.activeElement");
+    assert.match(long, /^ben \(agent\): Long terms\..{100,500} terms\.pdf.* Shortened here.* hidden characters/);
+    await page.keyboard.press("ArrowUp");
+    assert.match(await nameOf("document.activeElement"), /^ben \(agent\): I offer 5 million\b.* [AP]M Certified #1$/);
+    assert.match(await nameOf("document.querySelector('.conclave-line')"), /^ben agent \S.* Long terms\./);
+  });
+
+  /** Runs in the page. Returns whether the first letter of each text with `word` is drawn, and not clipped. */
+  function startsInSight(main, word) {
+    const texts = [...main.querySelectorAll(":is(.conclave-line, .conclave-bar) *")].flatMap((one) => [
+      ...one.childNodes,
+    ]);
+    return texts
+      .filter(({ data }) => data?.startsWith(word))
+      .map((text) => {
+        const range = new Range();
+        range.setStart(text, 0);
+        range.setEnd(text, 1);
+        const { x, y, width, height } = range.getBoundingClientRect();
+        return document.elementFromPoint(x + width / 2, y + height / 2) === text.parentElement;
+      });
+  }
+
+  for (const [language, word] of Object.entries({ Persian: "پیشنهاد", English: "Proposal" }))
+    check(`a long ${language} post, name and file name show their start, on a page of either direction`, async () => {
+      const long = `${word} `.repeat(12).trim();
+      await page.evaluate((name) => window.draw({ words: { party: () => name } }), long);
+      const file = await ben.attach(new File(["x"], `${long} ${language}.pdf`));
+      for (const [content, text] of [
+        [`${long}!`, `${word}!`],
+        [[file], `${language}.pdf`],
+      ]) {
+        await receive(content, text);
+        for (const dir of ["rtl", "ltr"]) {
+          await page.evaluate((dir) => (document.dir = dir), dir);
+          assert.deepEqual(await page.locator("main").evaluate(startsInSight, word), [true, true, true], dir);
+        }
+      }
+    });
+
+  /** Drags from outside the browser to the middle of an element. Returns a function that sends the drag's last event. */
+  async function drag(selector, { files = [], items = [] }) {
+    const { x, y, width, height } = await page.locator(selector).boundingBox();
+    const data = { items, files: files.map(fileAt), dragOperationsMask: 1 };
+    const send = (type, at) =>
+      cdp.send("Input.dispatchDragEvent", { type, x: x + width / 2, y: y + height / 2, data, ...at });
+    await send("dragEnter");
+    await send("dragOver");
+    return send;
+  }
+
+  check("a dropped file joins the draft, and a folder or a huge file says why it does not", async () => {
+    const target = page.getByText("Drop files to attach them");
+    const send = await drag(".conclave-bar", { files: ["folder", "offer.txt", "huge.bin"] });
+    await target.waitFor();
+    await send("dragOver", { y: 1190 });
+    await target.waitFor({ state: "detached" });
+    await send("dragOver");
+    await send("drop");
+    await hasAttached("offer.txt");
+    assert.equal(await target.count(), 0);
+    assert.deepEqual(await page.getByRole("alert").allTextContents(), [
+      "Not attached: folder. Choose the files in a folder, or make a ZIP file of it.",
+      "Not attached: huge.bin. A file may have up to 26.2 MB.",
+    ]);
+  });
+
+  check("a chat that cannot take a file says so, and keeps the browser from opening it", async () => {
+    // A headless browser opens no dropped file. Any other does, unless the page has cancelled `dragover`.
+    await page.evaluate(() => (window.ondragover = (event) => void (window.isCancelled = event.defaultPrevented)));
+    for (const props of [{ isEnded: true }, { address: null }]) {
+      await draw(props);
+      const send = await drag(".conclave-chat", { files: ["offer.txt"] });
+      await page.getByText("Files cannot be attached here").waitFor();
+      await send("drop");
+      await page.getByText("Files cannot be attached here").waitFor({ state: "detached" });
+      assert.equal(await page.evaluate(() => window.isCancelled), true);
+      assert.deepEqual(await attached(), []);
+    }
+  });
+
+  check("a dragged text goes into the field", async () => {
+    const send = await drag("textarea", { items: [{ mimeType: "text/plain", data: "dragged" }] });
+    await send("drop");
+    await until("the text", async () => (await field.inputValue()) === "dragged");
+  });
+
+  check("a pasted picture joins the draft, unless it only shows the text that comes with it", async () => {
+    async function pastePicture(others) {
+      await page.evaluate(async (others) => {
+        const picture = await new OffscreenCanvas(1, 1).getContext("2d").canvas.convertToBlob();
+        await navigator.clipboard.write([new ClipboardItem({ "image/png": picture, ...others })]);
+      }, others);
+      await field.press("ControlOrMeta+V");
+    }
+    await pastePicture({ "text/plain": "5 million", "text/html": "<td>5 million</td>" });
+    assert.deepEqual([await field.inputValue(), await attached()], ["5 million", []]);
+    await pastePicture({});
+    await hasAttached("image.png");
+  });
+
+  async function tap(locator) {
+    const { x, y } = await locator.boundingBox();
+    await cdp.send("Input.dispatchTouchEvent", { type: "touchStart", touchPoints: [{ x: x + 20, y: y + 20 }] });
+    await cdp.send("Input.dispatchTouchEvent", { type: "touchEnd", touchPoints: [] });
+  }
+
+  check("on a laptop with a touch screen, Enter sends after a click, and not after a tap", async () => {
+    await tap(field);
+    await page.keyboard.type("tapped\n");
+    assert.equal(await field.inputValue(), "tapped\n");
+    await field.click();
+    await page.keyboard.press("Enter");
+    await showsCertified(page, "tapped");
+  });
+
+  check(
+    "on a phone or tablet, Enter makes a new line; the button sends and keeps the keyboard, as does Ctrl+Enter",
+    async () => {
+      await cdp.send("Emulation.setTouchEmulationEnabled", { enabled: true });
+      await page.keyboard.type("I accept\nif you deliver");
+      assert.equal(await field.inputValue(), "I accept\nif you deliver");
+      assert.equal(await field.getAttribute("enterkeyhint"), "enter");
+      await tap(page.getByRole("button", { name: "Send", exact: true }));
+      await showsCertified(page, "I accept if you deliver");
+      await page.keyboard.type("by Monday");
+      await page.keyboard.press("Control+Enter");
+      await showsCertified(page, "by Monday");
+    },
+  );
+
+  check("a wrong word or locale gives the default, and one warning for all renders", async () => {
+    for (let render = 0; render < 3; render++)
+      await page.evaluate(() => window.draw({ words: { party: () => undefined }, locale: "de_CH" }));
+    await page.getByRole("heading", { name: "ben" }).waitFor();
+    const warnings = await page.evaluate(() => window.warnings.join("\n"));
+    assert.deepEqual(warnings.match(/(?<=value=)\S+/g).sort(), ["locale", "words.party"]);
+  });
+});
