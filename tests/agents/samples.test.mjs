@@ -28,6 +28,7 @@ const EXAMPLES = {
   "examples/deal-room": "release/deal_room",
   "examples/logins": "release/logins",
   "examples/cloudflare-agent": "agents/agent_object",
+  "examples/auction": "agents/object_timers",
   "examples/xmtp-hello": "xmtp/guide",
 };
 

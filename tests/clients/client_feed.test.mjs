@@ -80,6 +80,16 @@ test("a topic is read to its head only when its envelopes were taken", async (t)
   assert.equal(feed.isReadToHead(1n), true);
 });
 
+test("refreshed heads find an envelope that a silent stream has not brought", async (t) => {
+  const { feed, stored, received } = start(t);
+  await received(1);
+  stored.push(3n);
+  feed.refreshHeads();
+  assert.equal(feed.isReadToHead(1n), false);
+  assert.deepEqual(await received(2), ["first 2", "first 3"]);
+  assert.equal(feed.isReadToHead(1n), true);
+});
+
 // CONV-H15
 test("a dropped connection, a 503 and a 429 are retried without reporting the endpoint offline", async (t) => {
   const world = start(t, { failures: [dropped, httpStatus(503), httpStatus(429)] });

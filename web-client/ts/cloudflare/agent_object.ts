@@ -33,6 +33,8 @@ import { type JsonResponse, answerWith } from "./rules/answer.js";
 import type { Erasure } from "./rules/erasure.js";
 import { nameTaken, parseFormerly } from "./rules/succession.js";
 import { Schedule } from "./schedule.js";
+import type { TimerContext } from "./timer_call.js";
+import { Timers } from "./timers.js";
 import { Upkeep } from "./upkeep.js";
 import { parsePushed, signedBody } from "./webhook.js";
 
@@ -44,6 +46,8 @@ const ALARM_MS_MAX = 300_000;
 
 /** How often the alarm polls for due maintenance while the agent is open. */
 const POLL_MS = 10_000;
+
+const noTimerHandler = () => invalidOptions("a timer needs the method `onTimer`");
 
 /** What the object stores about itself at its first opening. */
 interface Identity {
@@ -79,6 +83,7 @@ export type AgentOptions = Omit<
 /**
  * An agent in a Durable Object with SQLite storage. It sleeps until the deployment's webhook tells it of a post. It registers
  * at its first use, or in {@link AgentObject.start}. The class owns the object's alarm, and the keys and tables whose names begin with `conclave`.
+ * **Do not override `alarm`, or call the storage's `setAlarm` or `deleteAlarm`:** the agent could miss its wakes. Use {@link AgentObject.setTimer}.
  *
  * **Never restore the object's storage to an earlier time:** the agent could sign two posts for one position.
  *
@@ -101,6 +106,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   /** Which agent this object runs, and which agents it has run before. */
   readonly #lineage = new StoredLineage(this.ctx.storage);
   readonly #schedule = new Schedule(this.ctx.storage);
+  readonly #timers = new Timers(this.ctx.storage);
   /** `undefined` while the agent sleeps. */
   #awake: AwakeAgent | undefined;
   /** The name in the latest opening's options, also if that opening has failed. */
@@ -130,14 +136,50 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    * A device's messages are dropped once the agent has learnt that it is retired or suspended, which takes up to a minute if the Registry answers.
    * With `newDevices: "ask"`, those of a new device wait until it is accepted.
    *
-   * One call may take five minutes. After this method has thrown, that sender's later messages in the conversation wait, and other
+   * One call may take five minutes, which includes its wait for a running `onTimer`.
+   * After this method has thrown, that sender's later messages in the conversation wait, and other
    * senders are served. A reply that cannot be sent, such as `null` or one over 32 KiB, goes to `onError` once,
    * and the message is acknowledged.
    */
   protected onMessage?(message: Message, context: MessageContext): Reply | Promise<Reply>;
 
   /**
-   * Called when an opening or a message fails, which an alarm tries again, when a reply can never be sent, when a limit keeps the
+   * Handles a timer of {@link AgentObject.setTimer} that is due. The timer is deleted when this method returns, unless it was set again.
+   *
+   * Timers come one at a time, the earliest first, and never while `onMessage` runs. But a timer can come before `onMessage` has got an
+   * earlier post. To decide about a conversation, await the context's `catchUp`, and read the history.
+   *
+   * A timer comes again if this method throws, takes more than a minute, or the object is reset in it: after ten seconds, and then ever
+   * later. After 15 attempts, in about a day, it is deleted. `onError` learns of each error and of that end.
+   */
+  protected onTimer?(name: string, context: TimerContext): void | Promise<void>;
+
+  /**
+   * Calls `onTimer` at the time `at` or later, at least once, also after a reset or a deploy. It replaces a timer of the same name.
+   * A number is in milliseconds since the epoch. The agent sleeps meanwhile. A timer does not wake an agent that is at `rest`.
+   *
+   * Timers belong to the object, like your own keys in its storage: a successor gets them, and erasing a user deletes none. The
+   * log shows the name of a timer that fails, so put no personal data into it.
+   *
+   * @throws `resource-exhausted` if the object has 1,000 other timers. `invalid-options` for an invalid time, a name that is empty or
+   * has more than 256 characters, or a class without `onTimer`.
+   */
+  protected async setTimer(name: string, at: number | Date): Promise<void> {
+    if (this.onTimer === undefined) throw noTimerHandler();
+    this.#timers.set(name, at);
+    if (this.#awake?.isClosing === false) return this.#awake.timerSet();
+    // The alarm opens no agent without an identity.
+    if (this.#identity() === undefined) this.#createIdentity();
+    await this.#schedule.timerSet(Number(at));
+  }
+
+  /** Deletes a timer, if there is one. A call of `onTimer` that has begun goes on, and is not repeated. */
+  protected deleteTimer(name: string): void {
+    this.#timers.delete(name);
+  }
+
+  /**
+   * Called when an opening, a message or a timer fails, which an alarm tries again, when a reply can never be sent, when a limit keeps the
    * agent from working, and when the object is filling up. By default the error goes to the `logger` of `options`.
    *
    * `ids` name what has failed, such as a message. Pass them on if you call `super.onError`.
@@ -160,12 +202,12 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   }
 
   /**
-   * Puts the agent to rest until the next `start`: neither a post nor its daily maintenance wakes it. Its key and its
+   * Puts the agent to rest until the next `start`: no post, timer or daily maintenance wakes it. Its key and its
    * histories stay. Posts to it and its own unsent posts wait. A call of `use` still opens it, and it works as
    * usual until it is idle. Safe to repeat.
    *
    * Resolves when the agent has closed, so you can then call `ctx.storage.deleteAll()`. A running call of `use` fails with `closed`.
-   * The agent closes only after a running `onMessage` has returned, so do not await this method there.
+   * The agent closes only after a running `onMessage` or `onTimer` has returned, so do not await this method there.
    */
   async rest(): Promise<void> {
     const agent = awakeAgents().get(this.ctx.id);
@@ -220,7 +262,10 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
     return new Response(null, { status: 204 });
   }
 
-  /** Opens the agent. It keeps running while the agent is open, because the runtime evicts an object that handles no event. */
+  /**
+   * Opens the agent. It keeps running while the agent is open, because the runtime evicts an object that handles no event.
+   * **Do not override it:** write `onTimer` instead.
+   */
   async alarm(): Promise<void> {
     // The app has deleted the object's storage.
     if (this.#identity() === undefined) return;
@@ -259,6 +304,11 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   #wake(): AwakeAgent {
     const agent = new AwakeAgent(this.#schedule, this.ctx.storage, {
       onMessage: (message, context) => this.onMessage?.(message, context),
+      onTimer: async (name, context) => {
+        // A deploy may have removed the method.
+        if (this.onTimer === undefined) throw noTimerHandler();
+        await this.onTimer(name, context);
+      },
       onError: this.#report,
     });
     // This runs before anybody who waits for `closed`, and frees the wasm instance.

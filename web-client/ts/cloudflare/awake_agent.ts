@@ -2,20 +2,21 @@
  * Cloudflare bills an object for every second in which its endpoint is open, but an agent that closes too early leaves work undone.
  * `AwakeAgent` runs one *opening*, the time from waking to sleeping, and decides when it ends. Start at `#run`.
  *
- * A `Server` handles the messages. After an idle timeout the agent closes the endpoint, and tells the `Schedule` when to open it again.
- * Each opening has a new instance.
+ * A `Server` handles the messages, and `#fireTimers` the app's timers. After an idle timeout the agent closes the endpoint, and tells the
+ * `Schedule` when to open it again. Each opening has a new instance.
  */
 import type { ConversationCache } from "../endpoint/conversation_cache.js";
 import type { Endpoint } from "../endpoint/endpoint.js";
 import type { WebhookTarget } from "../endpoint/push/targets.js";
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
-import { sleepOrThrow, startTimer } from "../time/timer.js";
+import { sleep, sleepOrThrow, startTimer } from "../time/timer.js";
 import { hasCode } from "../rules/errors.js";
 import { errorFields, type LogFields } from "../rules/log/line.js";
 import type { Message } from "../rules/types.js";
 import { abortable, linkedController } from "../rules/util/abort.js";
 import { CoalescingTask } from "../rules/util/coalescing_task.js";
 import { Deferred } from "../rules/util/deferred.js";
+import { Semaphore } from "../rules/util/semaphore.js";
 import { settlementOf } from "../rules/util/settlement.js";
 import type { ClientParts } from "../app/parts.js";
 import type { Reply } from "../agents/reply.js";
@@ -27,6 +28,8 @@ import { PendingWebhooks } from "./pending_webhooks.js";
 import type { ReplyBudget } from "./reply_budget.js";
 import { LimitReports } from "./rules/limits.js";
 import type { Schedule } from "./schedule.js";
+import { callWithContext, type TimerContext } from "./timer_call.js";
+import { Timers } from "./timers.js";
 import type { Upkeep } from "./upkeep.js";
 
 /** The idle timeout, counted from the last envelope. For half of this time, other members assume that the agent is awake. */
@@ -58,6 +61,7 @@ const cacheOf = (endpoint: Endpoint): ConversationCache => endpoint.conversation
 /** The handlers of the app's subclass. */
 export interface App {
   readonly onMessage: MessageHandler;
+  readonly onTimer: (name: string, context: TimerContext) => Promise<void>;
   /** `ids` say in the log what has failed. */
   readonly onError: (error: unknown, ids?: LogFields) => void;
 }
@@ -79,6 +83,7 @@ export class AwakeAgent {
   readonly closed = this.#ending.promise;
   readonly #schedule: Schedule;
   readonly #storage: ObjectStorage;
+  readonly #timers: Timers;
   readonly #app: App;
   /** Aborts when the agent takes no more work, with the failure if there is one. */
   readonly #closing = new AbortController();
@@ -88,12 +93,15 @@ export class AwakeAgent {
   /** The time of the latest webhook, call, maintenance or acknowledgment. */
   #lastActiveAt = Date.now();
   #server: Server | undefined;
-  /** Set while the app's `onMessage` runs. Resolves when that call has ended or timed out. */
-  #handling: Deferred | undefined;
+  /** Held during a call of the app's `onMessage` or `onTimer`, until that has ended or timed out. */
+  readonly #handlerLock = new Semaphore(1);
+  /** Ends the wait for the earliest timer. */
+  #timerWait: AbortController | undefined;
 
   constructor(schedule: Schedule, storage: ObjectStorage, app: App) {
     this.#schedule = schedule;
     this.#storage = storage;
+    this.#timers = new Timers(storage);
     this.#app = app;
   }
 
@@ -104,10 +112,10 @@ export class AwakeAgent {
     open().then(this.#opening.resolve, this.#opening.reject);
     this.#run()
       .then(
-        (dueAt) => schedule.closed(dueAt),
+        (dueAt) => schedule.closed(Math.min(dueAt, this.#timers.dueAt)),
         (error: unknown) => {
           if (error === GAVE_WAY) return schedule.closed(Date.now());
-          schedule.failed();
+          schedule.failed(this.#timers.dueAt);
           this.#app.onError(error);
         },
       )
@@ -122,9 +130,13 @@ export class AwakeAgent {
 
   /** Closes the agent when the app's running handler has ended, so that it can rest, or another instance of its object can open it. */
   giveWay(): void {
-    const close = () => this.#closing.abort(GAVE_WAY);
-    if (this.#handling === undefined) close();
-    else void this.#handling.promise.then(close);
+    // Expected: the agent is closing already.
+    this.#handlerLock.run(this.#closing.signal, async () => this.#closing.abort(GAVE_WAY)).catch(() => undefined);
+  }
+
+  /** The app has set a timer, which may be the earliest now. */
+  timerSet(): void {
+    this.#timerWait?.abort();
   }
 
   /** Passes the stored webhooks to the endpoint, in the background. */
@@ -182,6 +194,7 @@ export class AwakeAgent {
     const closing = this.#closing;
     let opened: Opened | undefined;
     let serving: Promise<void> | undefined;
+    let firing: Promise<void> | undefined;
     try {
       opened = await this.#opened;
       const { endpoint, webhook, upkeep } = opened;
@@ -195,6 +208,7 @@ export class AwakeAgent {
         if (!closing.signal.aborted) throw new Error("the app has closed the agent's endpoint");
       });
       serving.catch((error: unknown) => closing.abort(error));
+      firing = this.#fireTimers(endpoint).catch((error: unknown) => closing.abort(error));
       let isQuiet: boolean;
       do isQuiet = await this.#waitForQuiet(opened);
       while (!isQuiet || !this.#isIdle());
@@ -206,6 +220,7 @@ export class AwakeAgent {
     } finally {
       closing.abort();
       if (serving !== undefined) await settlementOf(serving);
+      await firing;
       await opened?.endpoint.close();
     }
   }
@@ -225,14 +240,27 @@ export class AwakeAgent {
   }
 
   /** The server makes one such call at a time. */
-  async #handle(message: Message, context: MessageContext): Promise<Reply> {
-    const handling = (this.#handling = new Deferred());
-    try {
+  #handle(message: Message, context: MessageContext): Promise<Reply> {
+    return this.#handlerLock.run(context.signal, () => {
       const reply = new CrashLoopGuard(this.#storage).run(context.id, () => this.#app.onMessage(message, context));
-      return await abortable(reply, context.signal);
-    } finally {
-      this.#handling = undefined;
-      handling.resolve();
+      return abortable(reply, context.signal);
+    });
+  }
+
+  /** Fires each timer that is due before the agent closes. The wait for one does not keep the agent open. */
+  async #fireTimers(endpoint: Endpoint): Promise<void> {
+    const closing = this.#closing.signal;
+    const handle = async (name: string): Promise<void> => {
+      await callWithContext(endpoint, closing, (context) => this.#app.onTimer(name, context));
+      this.#schedule.provedStable();
+    };
+    const fire = () => this.#timers.fireNext(handle, this.#app.onError);
+    while (!closing.aborted) {
+      const { dueAt } = this.#timers;
+      this.#timerWait = linkedController(closing);
+      await sleep(dueAt - Date.now(), this.#timerWait.signal);
+      this.#timerWait.abort();
+      if (dueAt <= Date.now()) await this.#keptOpen(() => this.#handlerLock.run(closing, fire));
     }
   }
 

@@ -85,3 +85,21 @@ test("a message in which the object is reset again and again waits ever longer, 
   await assert.rejects(failing, /the app has failed/);
   assert.equal(values.size, 0);
 });
+
+test("a timer shortens the wait after a failure, unless it is overdue", (t) => {
+  const after = object(t);
+  const failBefore = (seconds) => (schedule) => (schedule.opening(), schedule.failed(Date.now() + seconds * 1_000));
+  assert.deepEqual([after(failBefore(3)), after(failBefore(0)), after(failBefore(600))], [3, 20, 40]);
+});
+
+test("a timer never postpones the alarm, and sets none at rest", async (t) => {
+  t.mock.timers.enable({ apis: ["Date"] });
+  const kv = Object.assign(new Map(), { put: (key, value) => kv.set(key, value) });
+  let alarmMs = 500;
+  const setAlarm = (atMs = null) => (alarmMs = atMs);
+  const schedule = new Schedule({ kv, getAlarm: async () => alarmMs, setAlarm, deleteAlarm: setAlarm });
+  const alarmAfter = (dueAt) => schedule.timerSet(dueAt).then(() => alarmMs);
+  assert.deepEqual([await alarmAfter(900), await alarmAfter(300)], [500, 300]);
+  schedule.rest(false);
+  assert.equal(await alarmAfter(100), null);
+});

@@ -7,8 +7,8 @@
  * | is open | in seconds; it opens the agent again if the object is reset |
  * | has run a time slice of maintenance | now, because each alarm has its own limit of CPU time |
  * | has closed, and a webhook has come since | now |
- * | has failed | after an exponential backoff |
- * | has closed | when a conversation or maintenance is due; that is within a day |
+ * | has failed | after an exponential backoff, or at the app's next timer |
+ * | has closed | when a conversation, maintenance or a timer of the app is due; that is within a day |
  * | has closed or failed, and is at rest | none, until the app starts it again |
  */
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
@@ -41,6 +41,15 @@ export class Schedule {
   webhookArrived(): void {
     this.#hasPendingWebhook = true;
     if (!this.#isResting()) this.#setAlarm(Date.now());
+  }
+
+  /** The app has set a timer while the agent is closing or closed. The alarm only ever moves to an earlier time. */
+  async timerSet(dueAt: number): Promise<void> {
+    const alarmAt = await this.#storage.getAlarm();
+    if (this.#isResting()) return;
+    // Without an alarm, only an opening can tell what else is due.
+    if (alarmAt === null) this.#setAlarm(Date.now());
+    else if (dueAt < alarmAt) this.#setAlarm(Math.max(dueAt, Date.now()));
   }
 
   /** The app has put the agent to rest. If the agent is open, its alarm stays until it has closed. */
@@ -88,9 +97,11 @@ export class Schedule {
     this.#sleepUntil(0, dueAt);
   }
 
-  failed(): void {
+  /** A timer that is overdue waits for the backoff. Otherwise an agent that cannot open would try without a pause. */
+  failed(timerAt = Infinity): void {
     const failures = this.#read().failures + 1;
-    this.#sleepUntil(failures, Date.now() + backoffMs(AFTER_FAILURE, failures));
+    const retryAt = Date.now() + backoffMs(AFTER_FAILURE, failures);
+    this.#sleepUntil(failures, timerAt > Date.now() ? Math.min(timerAt, retryAt) : retryAt);
   }
 
   #sleepUntil(failures: number, dueAt: number): void {

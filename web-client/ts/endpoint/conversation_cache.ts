@@ -25,6 +25,11 @@ export class ConversationCache {
     return this.#client.call("load", [address]);
   }
 
+  /** Loads a conversation, and resolves when it has read all that the backend has now. */
+  catchUp(address: Address, signal: AbortSignal): Promise<void> {
+    return this.#client.call("catchUp", [address], signal);
+  }
+
   /** A number that changes when all push subscriptions must be made again. Only a sweep makes them; see `step`. */
   round(): Promise<number> {
     return this.#client.call("pushRound", []);

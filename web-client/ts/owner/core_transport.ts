@@ -53,6 +53,7 @@ export class CoreTransport {
   /** The calls that `connect_early` has begun, for the feed to pick up. */
   readonly #early: EarlyAnswers = new Map();
   #earlyConfiguration: Promise<Published | undefined> | undefined;
+  #feed: Feed | undefined;
   readonly #closed = new AbortController();
   readonly #limitWaits: LimitWaits;
   #routerInstance: string | undefined;
@@ -119,7 +120,13 @@ export class CoreTransport {
       }
       listener(event);
     };
-    return new Feed(this.connection, noting, this.#early, this.#backlogBytes);
+    this.#feed = new Feed(this.connection, noting, this.#early, this.#backlogBytes);
+    return this.#feed;
+  }
+
+  /** See `Feed.refreshHeads`. */
+  refreshHeads(): void {
+    this.#feed?.refreshHeads();
   }
 
   reconnect_now(): void {

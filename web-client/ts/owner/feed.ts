@@ -161,6 +161,15 @@ export class Feed {
     return topic !== undefined && this.#interest.isAtHead(topic) && !this.#backlog.has(reading);
   }
 
+  /** A stream can lag, or die unnoticed. This subscribes to each topic again, so `isReadToHead` waits for all that the backend has now. */
+  refreshHeads(): void {
+    for (const { topic, after } of this.#interest.positions()) {
+      this.#interest.remove(topic);
+      this.#interest.add(topic, after);
+    }
+    this.#reader.topicsChanged();
+  }
+
   /** Reconnects if a different instance answered a publish: the current stream would never deliver that envelope. */
   sawInstance(instance: string): void {
     if (instance !== this.#instance) this.#reader.restart();

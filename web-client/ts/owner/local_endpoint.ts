@@ -182,6 +182,7 @@ export const OPERATIONS = {
   load: operation([String], async ({ handle }, address) => {
     await handle.conversations(address);
   }),
+  catchUp: operation([String], catchUp),
   pushRound: operation([], ({ push }) => push.round()),
   sweep: operation([String], sweep),
   scrub: operation([String], ({ handle }, after) => handle.scrub(after)),
@@ -334,6 +335,17 @@ async function keepOpen(
 ): Promise<typeof OWNER_ENDED> {
   await run(whenAborted(linkedController(signal, ended).signal));
   return OWNER_ENDED;
+}
+
+/** Unlike `settled`, this trusts no open stream to be current, and never stops waiting for a stranger's conversation at `address`. */
+function catchUp({ handle, transport, signal }: Context, address: string): Promise<void> {
+  transport.refreshHeads();
+  const poll = async () => {
+    // This loads the conversation, also after an eviction. If there is none, its invitation may still be unread.
+    const [conversation] = await handle.conversations(address);
+    return handle.quiet_ms(conversation?.isFromStranger ?? true);
+  };
+  return untilSettled(poll, 0, signal);
 }
 
 /** The oldest unacknowledged deliveries from this sequence on. */

@@ -13,7 +13,7 @@
  * operation changes, or the format of the package's `Endpoint.values`. Otherwise a tab would write the new format through an owner that
  * has not migrated the store.
  */
-export const PROTOCOL = 13;
+export const PROTOCOL = 14;
 
 /** The maximum number of open calls per tab, including watches. */
 export const IN_FLIGHT_MAX = 1024;

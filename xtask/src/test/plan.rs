@@ -33,6 +33,7 @@ const WAITING: &[&str] = &[
     "agents/conversations",
     "agents/examples",
     "agents/object_delivery",
+    "agents/object_timers",
     "agents/object_wakes",
     "agents/serve",
     "agents/stored",

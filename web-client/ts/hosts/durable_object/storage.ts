@@ -26,6 +26,8 @@ export interface ObjectStorage {
   };
   /** Undoes the writes of `work` if it throws. */
   transactionSync(work: () => void): void;
+  /** The alarm's time. It is `null` if there is none, and while its handler runs. */
+  getAlarm(): Promise<number | null>;
   /** Replaces the object's one alarm. The write commits with the other writes of its turn. */
   setAlarm(atMs: number): Promise<void>;
   /** Deletes the alarm, if there is one. */

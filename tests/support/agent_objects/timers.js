@@ -1,0 +1,50 @@
+// @ts-nocheck
+// The Worker of `worker.js`, with the agent of examples/auction. A timer of any other name than the example's only leaves a note.
+
+import { contentText } from "@conclave/client";
+import { Auctioneer } from "../../../examples/auction/auctioneer.js";
+
+export { default } from "./worker.js";
+
+export class Agent extends Auctioneer {
+  options(name) {
+    return { name, url: this.env.CONCLAVE_URL, webhook: `${this.env.PUBLIC_URL}/${name}/webhook` };
+  }
+
+  notes() {
+    return this.ctx.storage.kv.get("notes") ?? [];
+  }
+
+  #note(text) {
+    this.ctx.storage.kv.put("notes", [...this.notes(), text]);
+  }
+
+  alarmAt() {
+    return this.ctx.storage.getAlarm();
+  }
+
+  /** A timer that is named after an agent notes the uncertified posts of that conversation. */
+  async onTimer(name, context) {
+    if (name === "close") return super.onTimer(name, context);
+    if (name.startsWith("agent:")) {
+      const posts = await context.catchUp(name);
+      return this.#note(posts.map(({ content }) => contentText(content)).join());
+    }
+    this.#note(name);
+    if (name !== "reset once" || this.notes().length > 1) return;
+    await this.ctx.storage.sync();
+    this.ctx.abort("planted");
+  }
+
+  async onMessage(message) {
+    if (contentText(message.content) !== "set a timer") return super.onMessage(message);
+    await this.setTimer("timer", 0);
+    // Several trips over the network, in which the timer is due.
+    await this.use((endpoint) => endpoint.send(message.address, "it is set"));
+    this.#note("message");
+  }
+
+  onError(error) {
+    this.#note(`error: ${error.message}`);
+  }
+}

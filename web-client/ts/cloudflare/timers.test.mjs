@@ -1,0 +1,73 @@
+// Tests the stored timers of an `AgentObject`. tests/agents/object_timers.test.mjs runs them in workerd.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ATTEMPTS_MAX, Timers, TIMERS_MAX } from "./timers.ts";
+
+function object(t) {
+  t.mock.timers.enable({ apis: ["Date"] });
+  const kv = Object.assign(new Map(), { put: (key, value) => kv.set(key, value), list: () => kv.entries() });
+  const timers = new Timers({ kv });
+  const errors = [];
+  const onError = ({ message }, { timer }) => errors.push(`${timer}: ${message}`);
+  /** Moves the clock to the earliest timer, which a new instance then fires. */
+  const fire = (handle) => (t.mock.timers.setTime(timers.dueAt), new Timers({ kv }).fireNext(handle, onError));
+  return { timers, errors, fire };
+}
+
+const fail = () => Promise.reject(new Error("planted"));
+/** Like a handler in which the object is reset. */
+const neverEnd = () => new Promise(() => {});
+
+test("timers fire once, in order and not early, and each name has only its latest time", async (t) => {
+  const { timers, fire } = object(t);
+  for (const [name, at] of Object.entries({ moved: 1, deleted: 2, kept: new Date(3) })) timers.set(name, at);
+  timers.set("moved", 4);
+  timers.delete("deleted");
+  const fired = [];
+  const note = (name) => fired.push(`${name} ${Date.now()}`);
+  await timers.fireNext(note, assert.fail);
+  await fire(note);
+  await fire(note);
+  assert.deepEqual([fired, timers.dueAt], [["kept 3", "moved 4"], Infinity]);
+});
+
+test("a handler can set or delete its own timer, also if it then fails", async (t) => {
+  const { timers, fire } = object(t);
+  timers.set("own", 1);
+  await fire(() => timers.set("own", 1));
+  assert.equal(timers.dueAt, 1);
+  await fire(() => (timers.set("own", 2), fail()));
+  assert.equal(timers.dueAt, 2);
+  await fire(() => (timers.delete("own"), fail()));
+  assert.equal(timers.dueAt, Infinity);
+});
+
+test("a timer that fails is reported and comes again, and the others pass it", async (t) => {
+  const { timers, errors, fire } = object(t);
+  timers.set("bad", 0);
+  timers.set("good", 1);
+  await fire(fail);
+  await fire((name) => assert.equal(name, "good"));
+  assert.deepEqual([errors, timers.dueAt], [["bad: planted"], 10_000]);
+});
+
+test("a timer that always resets its object backs off for almost a day, and is then deleted and reported", async (t) => {
+  const { timers, errors, fire } = object(t);
+  timers.set("poison", 0);
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) void fire(neverEnd);
+  await fire(fail);
+  assert.deepEqual(errors, ["poison: a timer is deleted, because it has failed 15 times"]);
+  assert.deepEqual([new Date().getUTCHours(), timers.dueAt], [23, Infinity]);
+});
+
+test("an invalid timer or one too many is refused, and a full object can still move one", (t) => {
+  const { timers } = object(t);
+  for (const name of ["", "x".repeat(257), 1]) assert.throws(() => timers.set(name, 1), { code: "invalid-options" });
+  for (const at of [undefined, null, "1", Infinity, new Date("soon")])
+    assert.throws(() => timers.set("a", at), { code: "invalid-options" });
+  for (let index = 0; index < TIMERS_MAX; index++) timers.set(String(index), 9);
+  assert.throws(() => timers.set("more", 1), { code: "resource-exhausted" });
+  timers.set("0", 2);
+  assert.equal(timers.dueAt, 2);
+});
