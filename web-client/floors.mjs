@@ -17,6 +17,8 @@ const NAMED_BY_THE_MODULE = fs
 /** The libraries that rules import, each with its rule. The package has a library only in the script of that rule. */
 const RULES_LIBRARIES = {
   "node_modules/bidi-js/": "rules/content/bidi.ts",
+  "node_modules/image-dimensions/": "rules/content/picture.ts",
+  "node_modules/linkify-it/": "rules/content/linkify.ts",
   "node_modules/@noble/hashes/": "rules/display/digest.ts",
 };
 

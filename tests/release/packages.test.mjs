@@ -35,7 +35,16 @@ describe("the release", () => {
   });
 
   test("has the licence notices of the code that is compiled or bundled into each package", () => {
-    const client = ["The Rust standard library", "ed25519-dalek", "gloo-timers", "@bufbuild/protobuf", "bidi-js"];
+    const client = [
+      "The Rust standard library",
+      "ed25519-dalek",
+      "gloo-timers",
+      "@bufbuild/protobuf",
+      "bidi-js",
+      "image-dimensions",
+      "linkify-it",
+      "uc.micro",
+    ];
     const site = [...client, "@noble/ciphers", "@noble/curves", "@noble/hashes", "lunr", "minisearch", "typedoc"];
     for (const [folder, names] of Object.entries({
       conclave: [...site, "worker"],

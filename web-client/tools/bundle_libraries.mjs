@@ -1,4 +1,4 @@
-// A step of the client's build: puts `@bufbuild/protobuf` with the generated code, `bidi-js` and `@noble/hashes` each into the one script that imports it.
+// A step of the client's build: puts each library into the one script that imports it, and the generated code with `@bufbuild/protobuf`.
 //
 //     node web-client/tools/bundle_libraries.mjs DIST
 //
@@ -35,9 +35,13 @@ const pureEnums = editing(/\/descriptor_pb\.js$/, (text) =>
 );
 
 await build({
-  entryPoints: ["backend/transport/protobuf.js", "rules/content/bidi.js", "rules/display/digest.js"].map((script) =>
-    path.join(dist, script),
-  ),
+  entryPoints: [
+    "backend/transport/protobuf.js",
+    "rules/content/bidi.js",
+    "rules/content/linkify.js",
+    "rules/content/picture.js",
+    "rules/display/digest.js",
+  ].map((script) => path.join(dist, script)),
   outdir: dist,
   outbase: dist,
   allowOverwrite: true,

@@ -136,7 +136,14 @@ if (process.argv[1] === import.meta.filename) {
     const heading = `${program.title} contains the software below. Each licence follows the names that it covers.\n`;
     const scripts =
       program.folder === "web-client"
-        ? [protobufSection(), packageSection("bidi-js", "LICENSE.txt"), packageSection("@noble/hashes", "LICENSE")]
+        ? [
+            protobufSection(),
+            packageSection("bidi-js", "LICENSE.txt"),
+            packageSection("@noble/hashes", "LICENSE"),
+            packageSection("image-dimensions", "license"),
+            packageSection("linkify-it", "LICENSE"),
+            packageSection("uc.micro", "LICENSE.txt"),
+          ]
         : [];
     const sections = [heading, ...scripts, standardLibrarySection(), ...crateSections(program)];
     fs.writeFileSync(path.join(ROOT, noticesFile(program)), sections.join("\n"));

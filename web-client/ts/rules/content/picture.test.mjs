@@ -1,0 +1,51 @@
+// Which bytes a browser may decode as a picture.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { PICTURES } from "../../../../tests/support/pictures.mjs";
+import { checkPicture, PICTURE_MAX } from "./picture.ts";
+
+/** Joins bytes that are written in hexadecimal. */
+const check = (...pieces) => checkPicture(Buffer.from(pieces.join("").replaceAll(" ", ""), "hex"));
+const number = (value, bytes) => value.toString(16).padStart(2 * bytes, "0");
+const ascii = (text) => Buffer.from(text).toString("hex");
+
+const segment = (marker, body) => `ff${marker}${number(body.length / 2 + 2, 2)}${body}`;
+const frameHeader = (width, height) => segment("c0", `08${number(height, 2)}${number(width, 2)}01011100`);
+const checkJpeg = (...segments) => check("ffd8", ...segments, "ffda");
+const HUGE = frameHeader(16_000, 16_000);
+const TINY = frameHeader(1, 1);
+
+test("four formats are pictures, and no other", () => {
+  for (const bytes of Object.values(PICTURES)) assert.equal(checkPicture(bytes), "picture");
+  for (const text of ["", '<svg xmlns="http://www.w3.org/2000/svg"/>', "%PDF-1.7", "BM".padEnd(60, "\x01")])
+    assert.equal(check(ascii(text)), "no-picture");
+});
+
+test("a phone's photo fits, but not more pixels or bytes", () => {
+  assert.equal(checkJpeg(segment("e1", `ffd8${TINY}`), "0000ff", frameHeader(8_192, 6_144)), "picture");
+  assert.equal(checkJpeg(HUGE), "too-large");
+  assert.equal(checkJpeg(frameHeader(60_000, 1)), "too-large");
+  assert.equal(checkPicture(Buffer.concat([PICTURES.png], PICTURE_MAX.bytes + 1)), "too-large");
+});
+
+test("a JPEG cannot hide its size behind a small header", () => {
+  assert.equal(checkJpeg(segment("e1", `ffd8${TINY}`), HUGE), "too-large");
+  assert.equal(checkJpeg(TINY, HUGE), "damaged");
+  assert.equal(checkJpeg(frameHeader(16_000, 0)), "damaged");
+  for (const withoutLength of ["00", "d0"]) assert.equal(checkJpeg(segment(withoutLength, HUGE), TINY), "damaged");
+});
+
+test("a GIF's first frame must lie inside the size that it gives", () => {
+  const checkFrame = (box) => check(ascii("GIF89a"), "0100 0100 000000", "21fe 012c 00", "2c", box);
+  assert.equal(checkFrame("0000 0000 0100 0100"), "picture");
+  for (const box of ["0000 0000 ffff 0100", "0000 0000 0100 ffff", "ffff 0000 0100 0100", "0000"])
+    assert.equal(checkFrame(box), "damaged");
+});
+
+test("an animated PNG must begin with its still picture", () => {
+  const start = PICTURES.png.toString("hex", 0, 33);
+  const checkChunks = (...types) => check(start, ...types.map((type) => `00000000 ${ascii(type)} 00000000`));
+  assert.equal(checkChunks("acTL", "fcTL", "IDAT"), "picture");
+  assert.equal(checkChunks("acTL", "IDAT", "fcTL"), "damaged");
+});
