@@ -97,7 +97,7 @@ const PAGES = {
     marks: ["mark", "class"],
   },
   "the page that checks a file": {
-    draw: (report, position) => postsView(report)[0].querySelectorAll("li")[position],
+    draw: (report, position) => postsView(report, new Map())[0].querySelectorAll("li")[position],
     parts: { text: ".text", data: "pre", file: ".file" },
     quotation: ".replied",
     marks: [".warning[data-kind]", "data-kind"],
@@ -237,6 +237,20 @@ test("a file has the name under which it is saved", async (t) => {
   const file = await ben.attach(new File(["MZ"], "terms.pdf"));
   await say(ben, [{ ...file, value: { ...file.value, name: "terms.exe." } }]);
   await assertAllShow(t, { parts: [{ file: "terms.exe" }], marks: ["disguise"] });
+});
+
+test("a link changes no word, and only the text in the chat has it", async (t) => {
+  const url = "https://example.com/terms";
+  const { number } = await say(ben, [
+    { type: "text", text: `See ${url}.` },
+    { type: "data", value: { url } },
+  ]);
+  await assertAllShow(t, { parts: [{ text: `See ${url}.` }, { data: JSON.stringify({ url }) }], marks: [] });
+  const post = await PAGES["the chat"].draw(undefined, number - 1);
+  assert.deepEqual(
+    Array.from(post.querySelectorAll("a"), ({ href, textContent, target, rel }) => [href, textContent, target, rel]),
+    [[url, url, "_blank", "noopener noreferrer nofollow ugc"]],
+  );
 });
 
 const falseDigest = (count) => ({ announced: { posts: { [ben.address]: count }, digest: "0".repeat(64) } });

@@ -1,14 +1,33 @@
-// Files in Chromium: transfers from any tab and from another origin, the kept copy, and the page that matches them.
+// Files in Chromium: transfers from any tab and from another origin, the kept copy, the page that matches them, and pictures.
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { withContext } from "../../target/client-package/dist/node.js";
 import { fingerprintOf } from "../../target/client-package/dist/verify.js";
 import { assertAccessible } from "../support/accessibility.mjs";
+import { AgentWindow } from "../support/browser.mjs";
+import { PICTURES } from "../support/pictures.mjs";
 import { programsOf } from "../support/programs.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { tabsOf } from "../support/tabs.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
+
+const pictureFile = (format) => new File([PICTURES[format]], `a.${format}`);
+
+/** Waits for this many drawn pictures, and returns the size and the first pixel of each, with its channels rounded to 0 or 1. */
+async function drawnOn(page, count) {
+  const drawn = page.locator("figure canvas:visible");
+  await until(`${count} pictures`, async () => (await drawn.count()) === count);
+  return drawn.evaluateAll((all) =>
+    all.map(
+      (one) =>
+        `${one.width}x${one.height} ${one
+          .getContext("2d")
+          .getImageData(0, 0, 1, 1)
+          .data.map((value) => value >> 7)}`,
+    ),
+  );
+}
 
 describe("files", () => {
   const suite = inBrowser({ shards: 1, variables: { CONCLAVE_FILES_ENABLED: "true" } });
@@ -132,5 +151,76 @@ describe("files", () => {
     await page.getByTestId("attached-files").setInputFiles(file("contract.pdf", "pay 5"));
     await verdict("verified", "This message is signed by");
     assert.equal(await page.locator('[data-file="matches"]').count(), 1);
+  });
+
+  test("the chat and the report draw a picture alike: by its bytes, upright, still and on white", async () => {
+    const context = await suite.browser.newContext({ colorScheme: "dark", viewport: { width: 400, height: 2_000 } });
+    const viewer = await AgentWindow.open(context, suite.deployment.url, "viewer");
+    const { page } = viewer;
+    const painter = await program("painter");
+    const files = [
+      ...["png", "jpeg", "gif"].map(pictureFile),
+      new File([PICTURES.webp], "a.pdf", { type: "application/pdf" }),
+      new File(['<svg xmlns="http://www.w3.org/2000/svg" width="4" height="2"/>'], "svg.png", { type: "image/png" }),
+    ];
+    const parts = await Promise.all(files.map((file) => painter.attach(file)));
+    await painter.send("agent:viewer", parts);
+    await viewer.join(painter.address);
+    await page.getByRole("button", { name: "Accept" }).click();
+    await page.getByText("cannot be shown as a picture").waitFor();
+    await page.getByRole("button", { name: "Download a.pdf" }).press("Enter");
+    const expected = ["1,1,1", "0,0,0", "1,0,0", "1,0,0"].map((colour) => `4x2 ${colour},1`);
+    assert.deepEqual(await drawnOn(page, 4), expected);
+    await assertAccessible(page);
+
+    // The first has the hash of a supplied file, but names another upload.
+    const unsent = { ...parts[0], value: { ...parts[0].value, digest: parts[1].value.digest } };
+    await painter.send("agent:viewer", [unsent, parts[1]]);
+    const supplied = [new File([await painter.export("agent:viewer")], "deal.jsonl"), ...files];
+    const upload = async (file) => ({ name: file.name, mimeType: file.type, buffer: Buffer.from(await file.bytes()) });
+    await page.goto(`${suite.deployment.url}/verify/`);
+    await page.getByTestId("file").setInputFiles(await Promise.all(supplied.map(upload)));
+    assert.deepEqual(await drawnOn(page, 4), expected);
+    assert.deepEqual(await page.getByText(/^See file/).allTextContents(), ["See file 2 of message 1."]);
+  });
+
+  test("a picture is downloaded once, near the screen, and for a stranger only when asked", async () => {
+    const context = await suite.browser.newContext({ viewport: { width: 1_280, height: 1_200 } });
+    const member = await AgentWindow.open(context, suite.deployment.url, "member");
+    const { page } = member;
+    const friend = await program("friend");
+    const guest = await program("guest");
+    let downloads = 0;
+    await page.route("**/files/*", (route) =>
+      (downloads += 1) === 2 ? route.fulfill({ status: 404 }) : route.continue(),
+    );
+    await friend.send("agent:member", "Hello");
+    await member.join(friend.address);
+    await page.getByRole("button", { name: "Accept" }).click();
+    await page.getByRole("button", { name: "Accept" }).waitFor({ state: "detached" });
+    const send = (author, content) => author.send("group:friend,guest,member", content);
+    await send(friend, "I have brought a guest");
+    await member.join("group:friend,guest,member");
+    await send(guest, [await guest.attach(pictureFile("gif")), await guest.attach(pictureFile("webp"))]);
+    await send(friend, [await friend.attach(pictureFile("png"))]);
+    await drawnOn(page, 1);
+    assert.equal(downloads, 1);
+
+    const frame = page.locator("figure").first();
+    const { height } = await frame.boundingBox();
+    await page.getByRole("button", { name: "Show picture a.gif" }).click();
+    await frame.getByText("it has expired").waitFor();
+    await frame.getByRole("button", { name: "Try again" }).press("Enter");
+    await drawnOn(page, 2);
+    assert.equal(Math.round((await frame.boundingBox()).height), Math.round(height));
+    await member.say("Welcome");
+    await drawnOn(page, 3);
+
+    await member.say("far\n".repeat(200));
+    await page.locator('.conclave-post[data-status="certified"]', { hasText: "far" }).waitFor();
+    await drawnOn(page, 0);
+    await page.getByRole("log").evaluate((log) => log.scrollTo(0, 0));
+    await drawnOn(page, 3);
+    assert.equal(downloads, 4);
   });
 });

@@ -5,6 +5,7 @@
  * @module verify
  */
 export { checkExport, EXIT_BY_VERDICT } from "./evidence/check.js";
+export { drawPicture } from "./evidence/draw_picture.js";
 export type { ReportedFile, SuppliedFile } from "./evidence/files.js";
 export type { Doubt, Finding } from "./evidence/finding.js";
 export type { Mark, ReportedMessage } from "./evidence/messages.js";
@@ -30,6 +31,7 @@ export {
 } from "./evidence/verify.js";
 export { textBlocks } from "./rules/content/blocks.js";
 export { markedJson, markHidden } from "./rules/content/hidden.js";
+export type { PictureCheck } from "./rules/content/picture.js";
 export { type ShownPart, timeText } from "./rules/content/text.js";
 export { ConclaveError } from "./rules/errors.js";
 export type { AnchorEntry, GeneralJws, Member } from "./rules/evidence/certified.js";

@@ -3,6 +3,7 @@ import { checkExport, ConclaveError, type Report } from "@conclave/client/verify
 import { byId } from "../shared/dom.js";
 import { compare } from "./comparison.js";
 import { SAMPLES, verifierModule } from "./embedded.js";
+import { picturesOf } from "./pictures.js";
 import { postsView } from "./posts.js";
 import { type CheckedExport, comparedPostsView, comparisonView, type TwoExports } from "./two_files.js";
 import { detailsView, findingsView, isServerChecked, limitsView, verdictView } from "./views.js";
@@ -47,7 +48,7 @@ async function check(inputs: Inputs): Promise<void> {
     const checkOne = async (one: File): Promise<CheckedExport> => {
       const onProgress = ({ bytes }: { bytes: number }): void => void (progress.value = bytes / one.size);
       const report = await checkExport(one, { key: key || undefined, files: attached, wasm, signal, onProgress });
-      return { file: one, report };
+      return { file: one, report, pictures: await picturesOf(report, attached, signal) };
     };
     const first = await checkOne(file);
     const second = other && (await checkOne(other));
@@ -64,8 +65,8 @@ async function check(inputs: Inputs): Promise<void> {
 }
 
 /** Returns the report. */
-function showOne({ file, report }: CheckedExport): Report {
-  show(file, report, [verdictView(file, report), ...postsView(report)], findingsView(report));
+function showOne({ file, report, pictures }: CheckedExport): Report {
+  show(file, report, [verdictView(file, report), ...postsView(report, pictures)], findingsView(report));
   return report;
 }
 

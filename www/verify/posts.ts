@@ -1,6 +1,7 @@
 /** Lists who said what, who signed it and who stored it. */
 import { type Report, type ReportedFile, type ReportedMessage, textBlocks } from "@conclave/client/verify";
 import { element } from "../shared/dom.js";
+import type { Pictures } from "./pictures.js";
 
 /** How many posts are added at a time, so that a long history does not freeze the page. */
 const PAGE_POSTS = 50;
@@ -25,7 +26,7 @@ window.addEventListener("beforeprint", () => {
   for (const list of document.querySelectorAll(".posts")) completions.get(list)?.();
 });
 
-export function postsView({ messages, files, verdict }: Report, range?: Range): HTMLElement[] {
+export function postsView({ messages, files, verdict }: Report, pictures: Pictures, range?: Range): HTMLElement[] {
   const posts = messages.slice(range?.start, range?.end);
   if (posts.length === 0) return [];
   const verified = verdict !== "failed";
@@ -38,6 +39,7 @@ export function postsView({ messages, files, verdict }: Report, range?: Range): 
         postView(
           post,
           files.filter(({ message }) => message === post.number),
+          pictures,
         ),
       );
     more.hidden = from + count >= posts.length;
@@ -75,6 +77,7 @@ const blocksOf = (text: string): HTMLElement[] =>
 function postView(
   { number, author, isRetired, written, repliesTo, parts, marks, signers }: ReportedMessage,
   files: readonly ReportedFile[],
+  pictures: Pictures,
 ): HTMLElement {
   const words = parts.map(({ kind, text }) =>
     kind === "data"
@@ -93,13 +96,14 @@ function postView(
         element("blockquote", {}, element("p", { dir: "auto" }, repliesTo.text)),
       ),
     element("blockquote", {}, ...words),
-    ...files.map(({ number, status, text }) =>
+    ...files.flatMap((file) => [
       element(
         "p",
-        { class: status === "matches" ? "quiet" : "warning", "data-file": status },
-        `File ${number}: ${text}`,
+        { class: file.status === "matches" ? "quiet" : "warning", "data-file": file.status },
+        `File ${file.number}: ${file.text}`,
       ),
-    ),
+      pictures.get(file),
+    ]),
     ...marks.map(({ kind, text }) =>
       element("p", { class: "warning", "data-testid": "mark", "data-kind": kind }, text),
     ),

@@ -2,6 +2,7 @@
 import type { Report } from "@conclave/client/verify";
 import { element } from "../shared/dom.js";
 import type { Comparison } from "./comparison.js";
+import type { Pictures } from "./pictures.js";
 import { postsView } from "./posts.js";
 import { isServerChecked, untrusted } from "./views.js";
 
@@ -9,6 +10,7 @@ import { isServerChecked, untrusted } from "./views.js";
 export interface CheckedExport {
   readonly file: File;
   readonly report: Report;
+  readonly pictures: Pictures;
 }
 
 export type TwoExports = readonly [CheckedExport, CheckedExport];
@@ -44,12 +46,16 @@ export function comparisonView(both: TwoExports, { kind, headline, summary, note
 
 /** The messages that only one file has come first, because the reader is looking for them. */
 export function comparedPostsView(both: TwoExports, { kind, shared, main }: Comparison): HTMLElement[] {
-  const { report } = both[main];
-  if (kind === "same" || kind === "unrelated") return postsView(report);
+  const { report, pictures } = both[main];
+  if (kind === "same" || kind === "unrelated") return postsView(report, pictures);
   return [
     ...both.flatMap((one, index) =>
-      postsView(one.report, { id: `only-${index + 1}`, title: `Only in file ${index + 1}`, start: shared }),
+      postsView(one.report, one.pictures, {
+        id: `only-${index + 1}`,
+        title: `Only in file ${index + 1}`,
+        start: shared,
+      }),
     ),
-    ...postsView(report, { id: "messages", title: "In both files", start: 0, end: shared }),
+    ...postsView(report, pictures, { id: "messages", title: "In both files", start: 0, end: shared }),
   ];
 }

@@ -10,6 +10,7 @@ import type { Row } from "../../conversations/rules/types.js";
 import { useConnection, useReadable, useSession } from "../provider.js";
 import { useConversation } from "../use_conversations.js";
 import { useStableCallback } from "../use_stable_callback.js";
+import { AutoDownloads } from "./auto_downloads.js";
 import { Composer } from "./composer.js";
 import { ExportPanel, useExport } from "./export.js";
 import { Faces, Names } from "./names.js";
@@ -146,15 +147,17 @@ function Conversation(props: ConversationProps): ReactNode {
           show={show}
         />
       </div>
-      <Timeline
-        own={own}
-        view={view}
-        isFinal={isFinal(facts)}
-        progress={progress}
-        renderDetails={renderDetails}
-        renderAfter={renderAfter}
-        show={show}
-      />
+      <AutoDownloads view={view}>
+        <Timeline
+          own={own}
+          view={view}
+          isFinal={isFinal(facts)}
+          progress={progress}
+          renderDetails={renderDetails}
+          renderAfter={renderAfter}
+          show={show}
+        />
+      </AutoDownloads>
       <Notices notices={noticesOf(facts)} actions={{ ...view, loadOlder }} onChoose={keepFocus} show={show} />
       {props.footer}
       {own !== undefined && view.error?.code !== "invalid-address" && (

@@ -1,8 +1,12 @@
-/** Shows a file with its name and size, and the progress of its transfer. Nothing is downloaded until the person asks. */
+/** Shows a file with its name and size, and the progress of its transfer. Only a picture can be downloaded before the person asks. */
 import { memo, type ReactNode, useState } from "react";
+import { bytesOf } from "../../rules/content/file_label.js";
 import { safeFileName } from "../../rules/content/file_name.js";
+import { checkPicture } from "../../rules/content/picture.js";
 import type { FilePart } from "../../rules/content/read.js";
 import { useEndpoint } from "../provider.js";
+import { Picture } from "./picture.js";
+import { claimsPicture } from "./rules/pictures.js";
 import { saveFile } from "./save_file.js";
 import type { Presenter } from "./presenter.js";
 import { Alert, Button, useTask } from "./task.js";
@@ -47,15 +51,23 @@ export const PostFile = /* @__PURE__ */ memo(function PostFile({ file, show }: P
   const endpoint = useEndpoint();
   const { isBusy, failure, run, cancel } = useTask(show);
   const [done, setDone] = useState<number | undefined>(undefined);
+  const [isPictureAsked, setIsPictureAsked] = useState(false);
+  const askPicture = (): void => setIsPictureAsked(true);
   async function download(signal: AbortSignal): Promise<void> {
     setDone(undefined);
     const onProgress = ({ bytes }: { bytes: number }) => setDone(bytes / Math.max(file.size, 1));
     const blob = await endpoint?.download(file, { signal, onProgress });
-    if (blob !== undefined) saveFile(blob, file.name);
+    if (blob === undefined) return;
+    saveFile(blob, file.name);
+    // A report shows a picture under any name, so the chat does too once it has the bytes.
+    if (checkPicture(await bytesOf(blob)) === "picture") askPicture();
   }
   const name = safeFileName(file.name);
   return (
     <>
+      {(isPictureAsked || claimsPicture(file)) && (
+        <Picture file={file} isAsked={isPictureAsked} onAsk={askPicture} show={show} />
+      )}
       <FileCard file={file} progressBar={isBusy && <progress aria-label={name} value={done} />} show={show}>
         {isBusy ? (
           <Button label={show.words.cancel} subject={name} onPress={cancel} />

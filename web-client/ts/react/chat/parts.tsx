@@ -4,8 +4,10 @@
  */
 import { memo, type ReactNode } from "react";
 import { BLOCK_LENGTH, textBlocks } from "../../rules/content/blocks.js";
+import { LINKS_MAX } from "../../rules/content/links.js";
 import type { ShownPart } from "../../rules/content/text.js";
 import { PostFile } from "./files.js";
+import { blocksWithLinks } from "./links.js";
 import type { Presenter } from "./presenter.js";
 
 const PARTS_PER_BLOCK = 16;
@@ -15,6 +17,12 @@ const block = (children: ReactNode, index: number): ReactNode => (
     {children}
   </div>
 );
+
+/** The parts of a post share its limit of links. Data has none, because JSON respells a URL. */
+function drawText({ kind, text }: ShownPart, partCount: number): ReactNode {
+  const blocks = kind === "text" ? blocksWithLinks(text, Math.floor(LINKS_MAX / partCount)) : textBlocks(text);
+  return text.length > BLOCK_LENGTH ? blocks.map(block) : blocks[0];
+}
 
 interface PartsProps {
   readonly parts: readonly ShownPart[];
@@ -27,7 +35,7 @@ export const Parts = /* @__PURE__ */ memo(function Parts({ parts, show }: PartsP
       <PostFile key={index} file={part.file} show={show} />
     ) : (
       <div key={index} className="conclave-post-text" data-kind={part.kind} dir={part.kind === "data" ? "ltr" : "auto"}>
-        {part.text.length > BLOCK_LENGTH ? textBlocks(part.text).map(block) : part.text}
+        {drawText(part, parts.length)}
       </div>
     ),
   );

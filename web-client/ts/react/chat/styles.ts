@@ -237,6 +237,19 @@ const POSTS = `
 .conclave-attachment > span { flex: 1; display: grid; min-width: 4rem; }
 .conclave-attachment bdi { overflow: hidden; font-weight: 600; }
 .conclave-attachment small { color: var(--_quiet); }
+.conclave-bubble .conclave-picture {
+  margin: 0; padding: 0.375rem 0.625rem 0.625rem; border: 1px solid var(--_line); border-radius: calc(1.5 * var(--_radius));
+  background: var(--_background); color: var(--_quiet); font-size: 0.75rem;
+}
+.conclave-bubble > .conclave-picture { margin-inline: -0.375rem; }
+.conclave-picture > div {
+  display: flex; flex-direction: column; gap: 0.5rem; align-items: center; justify-content: center; width: 20rem; min-width: 100%; max-width: 100%; height: 15rem;
+  margin-top: 0.25rem; border: 1px solid var(--_edge); background: var(--_sunken); font-size: 0.8125rem; text-align: center;
+}
+.conclave-picture p { margin: 0 0.5rem; }
+.conclave-picture canvas { width: 100%; height: 100%; object-fit: scale-down; }
+.conclave-picture canvas[hidden] { display: none; }
+.conclave-chat .conclave-post-text a { outline-color: currentColor; color: inherit; font: inherit; text-decoration: underline; }
 .conclave-chat progress { width: 100%; accent-color: var(--_accent); }
 `;
 

@@ -141,6 +141,14 @@ export interface ChatWords {
   readonly remove: string;
   /** The button that saves a post's file. */
   readonly download: string;
+  /** The caption of every picture. An animation shows only its first frame. */
+  readonly picture: string;
+  /** The button that downloads a stranger's picture. */
+  readonly showPicture: string;
+  /** For a picture with too many pixels. */
+  readonly pictureTooLarge: string;
+  /** For a damaged picture, or a file that only has the name of one. */
+  readonly noPicture: string;
   /** The button that ends an upload or a download. */
   readonly cancel: string;
   /** The button that repeats what has failed. */
@@ -352,6 +360,10 @@ export const CHAT_WORDS: ChatWords = {
   maybeSent: "This may have been sent. Look for it above before you send it again.",
   remove: "Remove",
   download: "Download",
+  picture: "Still picture. The file may show more.",
+  showPicture: "Show picture",
+  pictureTooLarge: "This picture is too large to show here.",
+  noPicture: "This file cannot be shown as a picture.",
   cancel: "Cancel",
   retry: "Try again",
   edit: "Edit",

@@ -1,0 +1,31 @@
+/**
+ * A picture costs its reader a download, and gives its bytes to her browser's decoder. A stranger must not be able to cause either. This
+ * file decides which files a chat downloads without being asked. Does no I/O.
+ */
+import type { ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
+import { PICTURE_MAX } from "../../../rules/content/picture.js";
+import type { FilePart } from "../../../rules/content/read.js";
+import type { Contact } from "../../../rules/types.js";
+
+/** Whether a file is worth downloading as a picture. That is its author's word, and only its bytes decide whether it is shown. */
+export function claimsPicture({ name, type, size }: FilePart): boolean {
+  const isLabelled = /^image\/(?:gif|jpeg|png|webp)$/.test(type) || /\.(?:gif|jpe?g|png|webp)$/i.test(name);
+  return isLabelled && size <= PICTURE_MAX.bytes;
+}
+
+export const claimedPictures = ({ parts }: Row): FilePart[] =>
+  parts.flatMap((part) => (part.kind === "file" && claimsPicture(part.file) ? [part.file] : []));
+
+/** Each author counts alone, because a known member can bring a stranger into a group. Until the contacts are read, pass none. */
+export function autoDownloads(
+  { rows, invitation, isBlocked }: Pick<ConversationSnapshot, "rows" | "invitation" | "isBlocked">,
+  contacts: readonly Contact[],
+): Set<FilePart> {
+  const known = new Set(contacts.filter(({ standing }) => standing === "known").map(({ agent }) => agent));
+  const isAccepted = invitation === undefined && !isBlocked;
+  // A retired device may have been stolen.
+  const trusted = rows.filter(
+    ({ mine, author, isRetired }) => !isRetired && (mine || (isAccepted && known.has(author))),
+  );
+  return new Set(trusted.flatMap(claimedPictures));
+}
