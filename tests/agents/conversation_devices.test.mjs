@@ -65,6 +65,22 @@ test("`addressWith` takes the device that a user has opened last, and gives ever
   assert.deepEqual(await linesOf(tablet), []);
 });
 
+test("a new conversation goes to the laptop on which she has written since a glance at her phone", async (t) => {
+  const ben = await device("ben", "pc");
+  const laptop = await device("ann", "laptop");
+  await laptop.send(ben.address, "good morning");
+  const phone = await device("ann", "phone");
+  const chooses = (ann) =>
+    until("the report", async () => (await addressWith(ben, ["user:ann"])) === groupOf(ben, ann));
+  await chooses(phone);
+  await phone.close();
+  await laptop.send(ben.address, "within the minute");
+  const { now } = Date;
+  t.mock.method(Date, "now", () => now() + MINUTE_MS);
+  await laptop.send(ben.address, "a minute later");
+  await chooses(laptop);
+});
+
 test("`addressWith` names a user without a device, and refuses too few and too many members", async () => {
   const kim = await device("kim", "pc");
   const phone = await device("kim", "phone");

@@ -113,4 +113,24 @@ describe("the view of a conversation", () => {
     await allShow(all, [question, "user:erin: Deal. (certified)"]);
     assert.match(await greenReport(dana), /two devices/);
   });
+
+  test("a key in a page that has stayed visible makes its device the one for new conversations", async () => {
+    const laptop = await tab(await suite.browser.newContext());
+    const credential = await loginOf("fay");
+    // Without a worker, the page's clock is the engine's.
+    assert.equal(await open(laptop, undefined, { url: "/", credential, worker: false }), undefined);
+    const isLastUsed = () =>
+      laptop.evaluate(async () => {
+        const { address, user, userRegistry } = window.endpoint;
+        return (await userRegistry.lookUp(user)).devices[0].agent === address;
+      });
+    await (await visit("fay")).close();
+    await until("the phone", async () => !(await isLastUsed()));
+    await laptop.evaluate(() => {
+      const { now } = Date;
+      Date.now = () => now() + 60_000;
+    });
+    await laptop.keyboard.press("a");
+    await until("the laptop", isLastUsed);
+  });
 });

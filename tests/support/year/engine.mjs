@@ -36,7 +36,6 @@ export class Engine {
   #isReportDue = false;
   #sequence = 0;
   #waitingForDelivery = [];
-  #cancelReport = () => {};
   /** The agents whose cards it has stored. */
   #pinned;
   /** By address: the promise for which sends wait, because they need a card or the deployment. */
@@ -62,7 +61,6 @@ export class Engine {
       this.hasViews = false;
       this.#emitConnection("connecting");
       for (const side of this.sides.values()) side.reportAll();
-      this.#reportOpened();
       this.world.time.after(this.world.time.tripMs(), () => this.reconnect());
     }
     this.processes.add(process);
@@ -75,7 +73,6 @@ export class Engine {
     this.#waitingForDelivery = [];
     this.#waitingForConnection = [];
     this.#queuedSends = new Map();
-    this.#cancelReport();
   }
 
   setNetwork(hasNetwork) {
@@ -91,19 +88,17 @@ export class Engine {
   reconnect() {
     if (this.processes.size === 0 || (this.isOnline && this.reachesDeployment)) return;
     this.onlineSince = this.reachesDeployment ? this.world.time.now : Infinity;
-    if (this.isOnline && this.#isReportDue) this.#reportOpened();
+    if (this.isOnline && this.#isReportDue) this.reportOpened();
     this.#emitConnection(this.isOnline ? "online" : "offline");
     if (!this.isOnline) return;
     for (const side of this.sides.values()) side.syncSoon();
     for (const resume of this.#waitingForConnection.splice(0)) resume();
   }
 
-  /** Like `opened_reports.ts`. */
-  #reportOpened() {
+  /** Like `opened_reports.ts`, but without its throttle. */
+  reportOpened() {
     this.#isReportDue = !this.reachesDeployment;
-    if (this.#isReportDue || this.identity.user === undefined) return;
-    this.world.registry.reportOpened(this.address);
-    this.#cancelReport = this.world.time.after(DAY, () => this.#reportOpened());
+    if (!this.#isReportDue) this.world.registry.reportOpened(this.address);
   }
 
   #emitConnection(state) {
@@ -347,6 +342,7 @@ export const OPERATIONS = {
   principal: async (engine, agent) => (await engine.pin(agent))?.principalId,
   // Its conversations are always loaded.
   load: () => undefined,
+  noteActivity: (engine) => engine.reportOpened(),
   clockOffset: () => 0,
   // A sign-out has waited for its own tab's sends by then. The year does not simulate the wait for other tabs.
   announceSends: () => undefined,

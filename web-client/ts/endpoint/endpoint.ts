@@ -54,6 +54,7 @@ import { checkOpenOptions, type DeploymentOptions, type SetupOptions } from "./o
 import { openEndpoint } from "./opening/opening.js";
 import type { KeyedPost, StoreInspection } from "../wasm/results.js";
 import { SelectedStore, type StoreOptions } from "./opening/store.js";
+import { ActivityWatch } from "./activity_watch.js";
 import { watchForWaking } from "./opening/waking.js";
 import { checkOptions } from "./options.js";
 import { PendingSends } from "./posts/pending_sends.js";
@@ -161,6 +162,7 @@ export class Endpoint {
   readonly #settings: EndpointSettings;
   readonly #files: Files;
   readonly #events: Events;
+  readonly #activity: ActivityWatch | undefined;
   readonly #snapshots = new Snapshots();
 
   private constructor(host: Host, settings: EndpointSettings, client: EndpointClient, connection: Connection) {
@@ -185,6 +187,7 @@ export class Endpoint {
     this.conversationCache = host.lazy && new ConversationCache(client);
     this.#client = client;
     this.#files = new Files(host, settings.store, client, connection);
+    this.#activity = this.user === undefined || client.isReadOnly ? undefined : new ActivityWatch(client);
     if (isPlatform(host)) watchForWaking(client);
   }
 
@@ -281,6 +284,7 @@ export class Endpoint {
     options: SendOptions = {},
   ): Promise<SentPost> {
     checkOptions.send(options);
+    this.#activity?.onSend();
     return send(this.#client, this.pendingSends, to, content, options);
   }
 
@@ -298,6 +302,7 @@ export class Endpoint {
     options: SendOptions = {},
   ): Promise<SentPost> {
     checkOptions.send(options);
+    this.#activity?.onSend();
     return sendOnce(this.#client, this.pendingSends, to, key, content, options);
   }
 

@@ -8,6 +8,7 @@ import type { Handle } from "../conclave_web_client.js";
 import { fromCore } from "../wasm/core_errors.js";
 import { ConclaveError, hasCode } from "../rules/errors.js";
 import type { SentPost } from "../rules/types.js";
+import type { Activity } from "../rules/users/report_throttle.js";
 import type { Host } from "../hosts/host.js";
 import { loadStoreCore } from "../hosts/store_core.js";
 import { sleep } from "../time/timer.js";
@@ -47,6 +48,8 @@ interface Context {
   readonly transport: CoreTransport;
   readonly push: PushReconciler;
   readonly gate: SendGate;
+  /** Only a user's device has them. */
+  readonly reports: OpenedReports | undefined;
   readonly host: Host;
   readonly store: string;
   /** Aborts when the agent turns out to be a retired device. */
@@ -70,6 +73,8 @@ function operation<Args extends unknown[], Result>(
 
 const flag = (value: unknown): boolean => value === true;
 const strings = (value: unknown): string[] => (Array.isArray(value) ? value.map(String) : []);
+const activity = (value: unknown): Activity =>
+  value === "look" || value === "write" || value === "start" ? value : "leave";
 /** A choice about a contact; `Choice` in the engine explains each. The module refuses any other text. */
 const choice = String as (value: unknown) => Parameters<Handle["choose"]>[0];
 
@@ -178,6 +183,7 @@ export const OPERATIONS = {
   statistics: operation([], ({ connection }) => connection.counters.get()),
   clearStatistics: operation([], ({ connection }) => connection.counters.clear()),
   wake: operation([], ({ handle }) => handle.wake()),
+  noteActivity: operation([activity], ({ reports }, noted) => reports?.note(noted)),
   markDue: operation([String, String], ({ handle }, topic, sequenceId) => handle.mark_due(topic, BigInt(sequenceId))),
   load: operation([String], async ({ handle }, address) => {
     await handle.conversations(address);
@@ -224,15 +230,17 @@ export async function openLocalEndpoint(
   const ending = new AbortController();
   const ended = ending.signal;
   void events.ended.promise.then(() => ending.abort());
-  if (principalId !== undefined) {
-    const reports = new OpenedReports(transport.connection, linkedController(retired, ended).signal);
-    transport.onNewInstance = () => reports.reportAgain();
-  }
+  const reports =
+    principalId === undefined
+      ? undefined
+      : new OpenedReports(transport.connection, linkedController(retired, ended).signal);
+  transport.onNewInstance = () => reports?.note("restore");
   const endpoint = new LocalEndpoint({
     handle,
     events,
     push,
     gate: new SendGate(),
+    reports,
     transport,
     connection: transport.connection,
     host,

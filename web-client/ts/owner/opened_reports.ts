@@ -1,10 +1,10 @@
 /**
- * A new conversation with a user goes to the device that she has opened last. So a device tells the Registry every day
- * that it is open. A report also brings back a device that a restored Registry has lost, because the call's signed token contains
+ * A new conversation with a user goes to the device that she has used last. So a device tells the Registry when any of its tabs is
+ * in use. A report also brings back a device that a restored Registry has lost, because the call's signed token contains
  * the device's card, which is the Registry's own signed record of it.
  */
 import { linkedController } from "../rules/util/abort.js";
-import { DAY_MS } from "../rules/util/time.js";
+import { type Activity, ReportThrottle } from "../rules/users/report_throttle.js";
 import { callOnce, rpcOf } from "../backend/calls.js";
 import { sleep } from "../time/timer.js";
 import type { Connection } from "../backend/transport/connection.js";
@@ -18,38 +18,50 @@ const REPORT_OPENED = rpcOf(RegistryService.method.reportOpened, () => undefined
 const RETRY_MS_MAX = 60_000;
 
 export class OpenedReports {
-  /** Ends the wait after the current report. */
+  readonly #throttle = new ReportThrottle();
+  /** Ends the wait for the next report. */
   #wait: AbortController | undefined;
+  /** Ends the pause after a failed report. Her keys must not, or each would cause a call. */
+  #backoff: AbortController | undefined;
 
-  /** Reports now and then once a day, until the signal aborts. */
+  /** Reports until the signal aborts. The engine's start is no reason to, because a push or a hidden tab starts it too. */
   constructor(connection: Connection, signal: AbortSignal) {
     void this.#report(connection, signal);
   }
 
-  /** Reports without waiting for the next day. */
-  reportAgain(): void {
+  note(activity: Activity): void {
+    this.#throttle.note(activity, Date.now());
     this.#wait?.abort();
+    if (activity === "restore") this.#backoff?.abort();
   }
 
   async #report(connection: Connection, signal: AbortSignal): Promise<void> {
     for (let failures = 0; !signal.aborted; ) {
+      const dueInMs = this.#throttle.dueInMs(Date.now());
+      if (dueInMs > 0) {
+        this.#wait = linkedController(signal);
+        await sleep(dueInMs, this.#wait.signal);
+        this.#wait.abort();
+        continue;
+      }
       const pause = connection.nextPause();
       // Made before the call, whose answer may be from before a restore.
-      const wait = linkedController(signal);
-      this.#wait = wait;
+      const backoff = linkedController(signal);
+      this.#backoff = backoff;
       try {
+        this.#throttle.onSent();
         await callOnce(connection, REPORT_OPENED, {}, { signal });
+        this.#throttle.onAccepted(Date.now());
         failures = 0;
-        await sleep(DAY_MS, wait.signal);
       } catch (thrown) {
         // The connection has logged the call. A device that can never return is told that it is retired, which ends this loop.
         const end = unexpectedEnd(thrown);
         if (end.isFromServer && (end.code === "not-found" || end.code === "permission-denied"))
           connection.log.warn("the Registry does not list this device, so it gets no posts", { reason: explain(end) });
         failures += 1;
-        await pause(delayAfter(failures, RETRY_MS_MAX), wait.signal);
+        await pause(delayAfter(failures, RETRY_MS_MAX), backoff.signal);
       }
-      wait.abort();
+      backoff.abort();
     }
   }
 }
