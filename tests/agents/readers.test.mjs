@@ -22,6 +22,7 @@ import { root } from "../support/project.mjs";
 import { supportHtml } from "../support/support_page.mjs";
 import { until } from "../support/until.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "../support/users.mjs";
+import { groupOf } from "../support/views.mjs";
 
 const UNKNOWN_HASH = `pit_${"A".repeat(43)}`;
 const offerOf = (price, sentences = 3) =>
@@ -349,6 +350,7 @@ test("the plain starter points out a changed row, and says at its field why a po
   const view = await conversation(ann, ben.address).load();
   const [row] = view.rows;
   assert.equal(warningOf(view), "");
+  assert.match(warningOf({ ...view, unregistered: ["agent:bob"] }), /no agent:bob/);
   assert.match(postItem(row, true).textContent, /Another post stood here/);
   assert.match(warningOf({ ...view, changedRows: [row.key] }), /have changed/);
   assert.match(warningOf({ ...view, gap: "buried" }), /Show older posts/);
@@ -361,4 +363,37 @@ test("a post of a retired device says so", async (t) => {
   await retireDevice(ben);
   await listDevices(ann, ben.user, { maxAgeMs: 0 });
   await assertAllShow(t, { parts: [{ text: "Pay to my new account" }], marks: ["stray-reply", "retired"] });
+});
+
+test("the chat offers a new conversation with a member who has moved, in which the others keep their devices", async (t) => {
+  async function device(user, name) {
+    const store = path.join(folder.path, `${user}-${name}.db`);
+    const endpoint = await Endpoint.open({ url: deployment.url, store, credential: await loginOf(user) });
+    t.after(() => endpoint.close());
+    return endpoint;
+  }
+  const [dana, phone, stays] = await Promise.all([device("dana", "pc"), device("eva", "phone"), device("fay", "pc")]);
+  await phone.close();
+  const address = groupOf(dana, phone, stays);
+  await conversation(dana, address).send("Lunch?");
+  await until("the wait for the phone", async () => (await dana.awaited(address))?.members.join() === phone.address);
+  const [laptop] = await Promise.all([device("eva", "laptop"), device("fay", "phone")]);
+
+  const page = document.createElement("div");
+  const app = createRoot(page);
+  t.after(() => app.unmount());
+  let selected;
+  const props = { address, onSelect: (next) => (selected = next) };
+  const parts = [Chat, ConversationList].map((component) => createElement(component, props));
+  app.render(createElement(ConclaveProvider, { endpoint: dana }, ...parts));
+  const notice = await until("the offer", () => page.querySelector("[data-kind=moved]"));
+  assert.match(notice.textContent, /eva.? last used another device.*cannot be withdrawn/);
+  assert.doesNotMatch(page.textContent, /Earlier device/);
+  notice.querySelector("button").click();
+  assert.equal(await until("the address", () => selected), groupOf(dana, laptop, stays));
+
+  await conversation(dana, selected).send("Lunch, then?");
+  await until("the old line's mark", () =>
+    /Earlier device/.test(page.querySelector(`[data-address="${address}"]`).textContent),
+  );
 });

@@ -231,7 +231,8 @@ test("a first post is certified while no page is open, and replaces the plain no
 
   // A click takes the open page to the conversation, without loading it again.
   await page.evaluate(async () => (await navigator.serviceWorker.ready).active.postMessage("click"));
-  await page.waitForURL(`${origin}/#conversation=${encodeURIComponent(alice.address)}`);
+  const shared = `group:${[alice.name, bob.slice("agent:".length)].sort().join()}`;
+  await page.waitForURL(`${origin}/#conversation=${encodeURIComponent(shared)}`);
   assert.equal(await page.evaluate(() => window.bob.address), bob);
 });
 

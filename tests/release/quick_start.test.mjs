@@ -174,7 +174,8 @@ describe("the quick start", () => {
     await press(cem, "Write to the assistant");
     await cem.getByRole("textbox", { name: "Message" }).waitFor();
     await cem.evaluate((hash) => (location.hash = hash), new URL(ann.url()).hash);
-    await cem.getByText("Choose a conversation").waitFor();
+    await cem.getByText("The link may be meant for somebody else").waitFor();
+    await cem.getByRole("textbox", { name: "Message" }).waitFor({ state: "hidden" });
   });
 
   test("a person blocks somebody whom she has accepted, and takes that back", async () => {

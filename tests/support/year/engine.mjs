@@ -340,6 +340,7 @@ export const OPERATIONS = {
     engine.emit({ kind: "contacts" });
   },
   principal: async (engine, agent) => (await engine.pin(agent))?.principalId,
+  isRegistered: async (engine, agent) => (await engine.pin(agent)) !== undefined,
   // Its conversations are always loaded.
   load: () => undefined,
   noteActivity: (engine) => engine.reportOpened(),

@@ -15,7 +15,7 @@ import { checkMembership, type MemberFacts } from "../conversations/rules/member
  * Returns the address of a conversation with these users and agents: `group:` with all names, also for two. So every member can open
  * it. Keep it with whatever the conversation is about, because a later call may choose other devices, and so another conversation.
  *
- * The own user is this device, and need not be listed. For another user, it asks the Registry for the device that she has opened last.
+ * The own user is this device, and need not be listed. For another user, it asks the Registry for the device that she has used last.
  * If you know the device, pass its `agent:` address. Nothing is sent to anybody.
  *
  * @example
@@ -38,7 +38,7 @@ export async function addressWith(
   checkSize(others.length + 1);
   options.signal?.throwIfAborted();
   const find = async (party: Party): Promise<MemberFacts> =>
-    isUser(party) ? lastOpened(directory, party) : { agent: party, user: await directory.userOf(party), device: "ok" };
+    isUser(party) ? lastUsed(directory, party) : { agent: party, user: await directory.userOf(party), device: "ok" };
   const found = await abortable(Promise.all(others.map(find)), options.signal);
   const { address, sharedAddress } = addressesOf(groupOf(found.map(({ agent }) => agent)), endpoint.address);
   checkMembership(sharedAddress, found, endpoint);
@@ -57,8 +57,8 @@ function parseParties(members: unknown): Party[] {
   return [...new Set<Party>(members)];
 }
 
-async function lastOpened(directory: Directory, user: UserAddress): Promise<MemberFacts> {
-  const devices = await directory.byLastOpening(user);
+async function lastUsed(directory: Directory, user: UserAddress): Promise<MemberFacts> {
+  const devices = await directory.byLastUse(user);
   const device = devices.find((one) => checkDevice(one) === "ok");
   if (device === undefined) {
     const states = [...new Set(devices.map(checkDevice))].join(" or ");

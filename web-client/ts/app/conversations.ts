@@ -39,7 +39,8 @@ export function conversations(endpoint: Endpoint, options: ConversationsOptions 
  * members' devices up.
  *
  * A conversation belongs to its members' devices. If a `group:` names another device of the own user and not this one, the snapshot's
- * `error` has the code `not-a-member`, and every action that would store something throws it.
+ * `error` has the code `not-a-member`, and every action that would store something throws it. For a group of other people, the code is
+ * `foreign-group`. Only an agent without a user is added to a group that omits it.
  *
  * @example
  * ```ts

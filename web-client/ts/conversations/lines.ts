@@ -202,6 +202,7 @@ class Line {
       unread: loaded?.unread.size ?? 0,
       isFromStranger: fromStrangers.has(address),
       isInvitation: invitations.has(address),
+      hasEarlierDevice: (await people.laterDevicesOf(members)).size > 0,
       isEnded: loaded?.isEnded ?? false,
     };
   }

@@ -8,6 +8,7 @@ import { looksLikeDevice } from "../rules/addresses.js";
 import type { EndpointEvent } from "../rules/events.js";
 import { errorFields } from "../rules/log/line.js";
 import type { Address, AgentAddress, Party, UserAddress } from "../rules/types.js";
+import type { Device } from "../rules/users/device_list.js";
 import { abortable } from "../rules/util/abort.js";
 import { type Directory, ErasedUser } from "../users/directory.js";
 import type { Judge } from "../users/judge.js";
@@ -65,6 +66,17 @@ export class People {
   /** An agent's user, or the agent if it has none. */
   async partyOf(agent: AgentAddress): Promise<Party> {
     return partyOfMember(await this.#member(agent));
+  }
+
+  /** For each member of another user: the device that she has used last, unless that is a member too. It makes no lookup. */
+  async laterDevicesOf(members: readonly MemberFacts[]): Promise<Map<AgentAddress, Device>> {
+    const later = new Map<AgentAddress, Device>();
+    for (const { agent, user } of members) {
+      if (user === undefined || user === this.#endpoint.user) continue;
+      const device = (await this.#directory.stored(user))?.find(({ isLastUsed }) => isLastUsed);
+      if (device && members.every((member) => member.agent !== device.agent)) later.set(agent, device);
+    }
+    return later;
   }
 
   /** Whether the stored lists say that every other device of a conversation counts. Nothing more can be known during the store's check. */

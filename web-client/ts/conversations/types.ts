@@ -38,7 +38,7 @@ export interface ConversationActions {
    *
    * In a script, call `Endpoint.settled` before you close the endpoint, so that the posts have left.
    *
-   * @throws the errors of `Endpoint.send` and `Endpoint.attach`, and `not-a-member`. If the conversation has ended, the code is
+   * @throws the errors of `Endpoint.send` and `Endpoint.attach`, `not-a-member` and `foreign-group`. If the conversation has ended, the code is
    * `certification-unavailable` or `device-retired`. Nothing is stored then, so keep the text in its field.
    */
   send(content: string | Content, options?: ConversationSendOptions): Promise<SentPost>;

@@ -11,6 +11,7 @@ import { bindMembers } from "../rules/util/proxy.js";
 import { InvitationPreview } from "./invitation_preview.js";
 import { LiveValue } from "./live.js";
 import { RecollectionStore } from "./recollection_store.js";
+import { RegistrationCheck } from "./registration_check.js";
 import { sendPost } from "./send_post.js";
 import { Roster } from "./roster.js";
 import { addressesOf, isGroup } from "./rules/address.js";
@@ -18,9 +19,10 @@ import { GracePeriod, shownAsAwaited } from "./rules/awaited.js";
 import { gapOf } from "./rules/gap.js";
 import { LOADING } from "./rules/loading.js";
 import { checkMembership } from "./rules/membership.js";
+import { showsMoves } from "./rules/moves.js";
 import type { Doubts } from "./rules/recollection.js";
 import { keyOf, parseKey, uncertifiedIn } from "./rules/rows.js";
-import type { ConversationSnapshot, Row } from "./rules/types.js";
+import type { ConversationMember, ConversationSnapshot, Row } from "./rules/types.js";
 import { marksFor } from "./rules/unread.js";
 import type { Move } from "./rules/window.js";
 import type { Services } from "./services.js";
@@ -42,6 +44,7 @@ export class View implements ConversationView {
   readonly #loader: ConversationLoader;
   readonly #recollection: RecollectionStore;
   readonly #roster: Roster;
+  readonly #registrations: RegistrationCheck;
   readonly #live: LiveValue<ConversationSnapshot>;
   /** How the next read moves the window, which is the loaded range of the history. */
   #move: Move = "stay";
@@ -74,6 +77,7 @@ export class View implements ConversationView {
       beforeShowing: (text) => this.#recollection.trySave((current) => current.showInvitation(text)),
       onChange: () => this.#live.refresh(),
     });
+    this.#registrations = new RegistrationCheck(endpoint, () => this.#live.refresh());
     this.#live = new LiveValue(endpoint, {
       initial: LOADING,
       read: () => this.#read(),
@@ -254,6 +258,7 @@ export class View implements ConversationView {
     this.#grace.reset();
     this.#preview.resetBackoff();
     this.#leftSnapshot = undefined;
+    this.#registrations.reset();
     const stop = changes.watch((affected, change) => {
       if (!affected(this.address)) return;
       this.#loader.take(change);
@@ -297,9 +302,13 @@ export class View implements ConversationView {
     const { wait, changesInMs } = await this.#waitIn(loaded);
     const awaited = wait ? shownAsAwaited(wait, members) : [];
     const invitation = invitations.get(address);
+    const hasBegun = loaded.total > 0 || rows.length > 0 || invitation !== undefined;
+    const { unregistered, nextInMs } = this.#registrations.poll(this.isWatched && !hasBegun && !isEnded ? members : []);
     const preview = this.#preview.poll(invitation);
     this.#refreshIn(
-      isEnded ? Infinity : Math.min(changesInMs, preview.againInMs, this.#roster.nextLookupInMs(members, awaited)),
+      isEnded
+        ? Infinity
+        : Math.min(changesInMs, nextInMs, preview.againInMs, this.#roster.nextLookupInMs(members, awaited)),
     );
     const recollection = this.#recollection.current;
     const belowGap = hasOlder && recollection.hasBuried(loaded) ? rows[0] : undefined;
@@ -310,7 +319,8 @@ export class View implements ConversationView {
       hasOlder,
       hasNewer,
       unread: unread.size,
-      members: members.map((member) => ({ ...member, isAwaited: awaited.includes(member.agent) })),
+      members: await this.#shownMembers(loaded, awaited, wait?.since),
+      unregistered,
       awaitedSince: awaited.length > 0 ? wait?.since : undefined,
       invitation: invitation && {
         from: members.find(({ agent }) => agent === invitation.from)?.user ?? invitation.from,
@@ -342,6 +352,22 @@ export class View implements ConversationView {
     const remainingMs = this.#grace.remainingMs(total, endpoint.now(), found && (found.since ?? -Infinity));
     if (remainingMs > 0) return { changesInMs: remainingMs };
     return { wait: found ?? (await endpoint.awaited(this.address)), changesInMs: Infinity };
+  }
+
+  async #shownMembers(
+    { members, total }: LoadedConversation,
+    awaited: readonly AgentAddress[],
+    since: number | undefined,
+  ): Promise<ConversationMember[]> {
+    const { endpoint, people } = this.#services;
+    // Estimate: it only chooses what is shown.
+    const isLong = awaited.length > 0 && showsMoves(total, since, endpoint.now());
+    const later = isLong ? await people.laterDevicesOf(members) : undefined;
+    return members.map((member) => {
+      const shown = { ...member, isAwaited: awaited.includes(member.agent) };
+      const movedTo = shown.isAwaited && later?.get(member.agent);
+      return movedTo ? { ...shown, movedTo } : shown;
+    });
   }
 
   #refreshIn(delayMs: number): void {

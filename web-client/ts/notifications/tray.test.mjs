@@ -41,6 +41,12 @@ test("a click opens only a page of the app, whatever address the deployment has 
   );
 });
 
+test("a device's link names that device too, so that it opens no conversation for anybody else", async () => {
+  const own = `u-${"a".repeat(26)}`;
+  await (await push(HOME)).update(unseen([post("a", "hello")]), careless, `agent:${own}`);
+  assert.equal(showing.get("conclave a").navigate, `${HOME}#conversation=group%3Aalice%2C${own}`);
+});
+
 test("the app can choose a post's page, but none of another site, and its own fragment stays", async () => {
   const byText = ({ content }) => ({ title: "Alice", body: "", navigate: content[0].text });
   const posts = [post("a", "deals/7"), post("b", "//evil.example/"), post("c", undefined)];

@@ -6,7 +6,9 @@
  * when the posts have their own.
  */
 import { GO_TO } from "../rules/push.js";
-import type { Address } from "../rules/types.js";
+import { addressesOf } from "../conversations/rules/address.js";
+import { looksLikeDevice } from "../rules/addresses.js";
+import type { Address, AgentAddress } from "../rules/types.js";
 import { KeyedQueue } from "../rules/util/keyed_queue.js";
 import type { DescribePost, PostDescription, PushMessageEvent } from "./types.js";
 import { firstWithApp, scope, windows } from "./scope.js";
@@ -82,13 +84,13 @@ export class Tray {
   }
 
   /** Shows posts in place of the plain notification. That one stays if it stands for something, and no post is shown. */
-  async update({ posts, hasOthers }: Unseen, describe: DescribePost): Promise<void> {
+  async update({ posts, hasOthers }: Unseen, describe: DescribePost, own: AgentAddress): Promise<void> {
     if (this.#state === "hidden") return;
     let shown = 0;
     for (const [post, from] of posts) {
       const described = checked(() => describe(post, from));
       if (described === undefined) continue;
-      const { title, body, navigate = linkTo(post.address, this.#plain.navigate) } = described;
+      const { title, body, navigate = linkTo(linkedAddress(post.address, own), this.#plain.navigate) } = described;
       const data = { address: post.address };
       await this.#show(title, navigate, { tag: `${TAG} ${post.hash}`, body, silent: true, data });
       shown += 1;
@@ -119,6 +121,10 @@ export class Tray {
 }
 
 const isOwnPage = (url: string): boolean => url.startsWith(`${new URL(scope.registration.scope).origin}/`);
+
+/** A link may be passed on. If it names this device too, a view on any other device refuses it, and begins no conversation of its own. */
+const linkedAddress = (conversation: Address, own: AgentAddress): Address =>
+  looksLikeDevice(own) ? addressesOf(conversation, own).sharedAddress : conversation;
 
 /** The address is in the fragment, so that it reaches no server's log, and an open page is not loaded again. An app's own fragment stays. */
 const linkTo = (conversation: Address, page: string): string =>

@@ -45,7 +45,7 @@ export async function visit(
       await endpoint.untilQuiet({ ...quiet, signal }).catch((thrown: unknown) => {
         if (!signal.aborted) throw thrown;
       });
-      await unseenPosts(partsOf(endpoint), (unseen) => tray.update(unseen, describe));
+      await unseenPosts(partsOf(endpoint), (unseen) => tray.update(unseen, describe, endpoint.address));
     };
     await fetchAndShow({});
     if (endpoint.state.connection.isRetired) {

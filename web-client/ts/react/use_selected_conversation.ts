@@ -3,19 +3,13 @@
  * the page's fragment, in the form that `notifications/tray.ts` links to.
  */
 import { useEffect, useState } from "react";
-import { hasCode } from "../rules/errors.js";
 import type { Address, Party } from "../rules/types.js";
 import { addressWith } from "../app/address_with.js";
-import { omitsDevice } from "../conversations/rules/membership.js";
-import { useReadable, useProvidedSession } from "./provider.js";
-import { useConversation } from "./use_conversations.js";
+import { useProvidedSession } from "./provider.js";
 
 /** The result of {@link useSelectedConversation}. The functions need no `this`. */
 export interface SelectedConversation {
-  /**
-   * `undefined` if none is selected, and during the first render. A link can have any text here, and a view reports an invalid one.
-   * A `group:` of other people counts as none, because a post would begin a new group with all of them.
-   */
+  /** `undefined` if none is selected, and during the first render. A link can have any text here: a view reports an invalid or foreign one. */
   readonly address: Address | undefined;
   /** Selects a conversation, or none. */
   select(address: Address | undefined): void;
@@ -41,11 +35,10 @@ function select(address: Address | undefined): void {
  * @example
  * ```tsx
  * const { address, select } = useSelectedConversation();
- * return <><ConversationList selected={address} onSelect={select} /><Chat address={address} /></>;
+ * return <><ConversationList selected={address} onSelect={select} /><Chat address={address} onSelect={select} /></>;
  * ```
  */
 export function useSelectedConversation(): SelectedConversation {
-  const endpoint = useReadable();
   const session = useProvidedSession();
   const [address, setAddress] = useState<Address | undefined>(undefined);
   useEffect(() => {
@@ -55,16 +48,8 @@ export function useSelectedConversation(): SelectedConversation {
     return () => removeEventListener("hashchange", follow);
   }, []);
 
-  // If the group has another device of the own user, its view says so, and takes no post.
-  const isOfOthers = address !== undefined && endpoint !== undefined && omitsDevice(address, endpoint);
-  const { error } = useConversation(isOfOthers ? address : undefined);
-
   async function selectWith(members: readonly Party[]): Promise<void> {
     select(await addressWith(await session.whenOpen(), members));
   }
-  return {
-    address: isOfOthers && !hasCode(error, "not-a-member", "invalid-address") ? undefined : address,
-    select,
-    selectWith,
-  };
+  return { address, select, selectWith };
 }

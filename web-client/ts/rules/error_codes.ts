@@ -25,6 +25,11 @@ export type ErrorCode =
    */
   | "not-a-member"
   /**
+   * The group names no known device of the own user, as in somebody else's link. Final: to begin a group with its members, use
+   * `addressWith`.
+   */
+  | "foreign-group"
+  /**
    * The content is empty, is not JSON, is not well-formed Unicode, has a whole number that may be rounded, or is larger
    * than 32,768 bytes. Final: send less, or convert the value named in the message (such as a `Map`, a `Date` or bytes)
    * to plain objects, arrays or strings.

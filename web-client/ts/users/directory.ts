@@ -121,8 +121,8 @@ export class Directory {
     }
   }
 
-  /** Asks the Registry now, and returns a user's devices in its order: the one that was opened last comes first. */
-  async byLastOpening(user: UserAddress): Promise<Device[]> {
+  /** Asks the Registry now, and returns a user's devices in its order: the one that was used last comes first. */
+  async byLastUse(user: UserAddress): Promise<Device[]> {
     const askedAt = this.#clock.now();
     const answer = await this.#ask(user);
     const devices = devicesOf(await this.#take(user, undefined, answer, askedAt), user, this.asks);

@@ -17,6 +17,7 @@ export const LOADING: ConversationSnapshot = {
   hasNewer: false,
   unread: 0,
   members: [],
+  unregistered: [],
   awaitedSince: undefined,
   invitation: undefined,
   gap: undefined,

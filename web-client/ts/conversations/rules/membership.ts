@@ -8,7 +8,7 @@ import { agentsIn, isGroup } from "./address.js";
 import type { ConversationMember } from "./types.js";
 
 /** What the stored device lists say about a member. */
-export type MemberFacts = Omit<ConversationMember, "isAwaited">;
+export type MemberFacts = Omit<ConversationMember, "isAwaited" | "movedTo">;
 
 /** The endpoint that shows the conversation. */
 export interface Viewer {
@@ -35,10 +35,13 @@ export const omitsDevice = (written: Address, viewer: Viewer): boolean =>
 /**
  * `written` is the address as the app gave it.
  *
- * @throws {@link ConclaveError} `not-a-member`, or `invalid-address` if all members are the own user's.
+ * @throws {@link ConclaveError} `not-a-member`, `foreign-group`, or `invalid-address` if all members are the own user's.
  */
 export function checkMembership(written: Address, members: readonly MemberFacts[], viewer: Viewer): void {
   const sibling = members.find((member) => member.agent !== viewer.address && isOwn(member, viewer));
+  // One name alone is no link: it stands for the conversation with that agent.
+  if (sibling === undefined && omitsDevice(written, viewer) && agentsIn(written).length > 1)
+    throw new ConclaveError("foreign-group", "this group does not name this device. To begin one, use `addressWith`");
   if (sibling === undefined) return;
   if (omitsDevice(written, viewer))
     throw new ConclaveError("not-a-member", `this conversation is on your device ${sibling.agent}, not on this one`);

@@ -13,6 +13,7 @@ import type {
   Party,
   UserAddress,
 } from "../../rules/types.js";
+import type { Device } from "../../rules/users/device_list.js";
 import type { DeviceCheck } from "../../users/rules/judgement.js";
 
 /** How far a post has come. Show it at every status, but act only on a `certified` one. */
@@ -86,6 +87,12 @@ export interface ConversationMember {
    * If its `device` is `retired`, it has left its own post unsigned, and no later post will be certified. Do not show that as a wait.
    */
   readonly isAwaited: boolean;
+  /**
+   * This member is awaited, and its user has used that other device since. A first post has it at once, and a later one after an hour.
+   * Offer a new conversation: give {@link addressWith} this member's `user`, and the `agent` of each that has not moved. The waiting post
+   * cannot be withdrawn, and is still certified if she returns.
+   */
+  readonly movedTo?: Device;
 }
 
 /** A stranger's wish to talk. Answer it with {@link ConversationActions.accept}, {@link ConversationActions.block} or a post. */
@@ -97,7 +104,10 @@ export interface ConversationInvitation {
   readonly preview: string | undefined;
 }
 
-/** What the view of a conversation shows at one moment. The `error` `not-a-member` means that it is on another device of the own user. */
+/**
+ * What the view of a conversation shows at one moment. The `error` `not-a-member` means that it is on another device of the own user, and
+ * `foreign-group` that it is somebody else's.
+ */
 export interface ConversationSnapshot extends LoadState {
   /** The certified posts in their certified order, and then the posts that are announced or unsent. */
   readonly rows: readonly Row[];
@@ -109,6 +119,11 @@ export interface ConversationSnapshot extends LoadState {
   readonly unread: number;
   /** Every member, this agent included, sorted by name. */
   readonly members: readonly ConversationMember[];
+  /**
+   * The members that the Registry does not know, so that a post would fail with `unknown-agent`. Only a view with a subscriber asks, and
+   * `isLoading` does not wait for the answer. It asks again at least every five minutes, and so does each `send`.
+   */
+  readonly unregistered: readonly AgentAddress[];
   /** Since when the members with `isAwaited` are awaited, by the backend's clock. `undefined` if none is, or if the store has no such time. */
   readonly awaitedSince: number | undefined;
   readonly invitation: ConversationInvitation | undefined;
@@ -176,6 +191,8 @@ export interface ConversationSummary extends ConversationAddresses {
   readonly isFromStranger: boolean;
   /** It is from a stranger who is not blocked. The group of a blocked one goes on, but asks for no answer. */
   readonly isInvitation: boolean;
+  /** Another user has used a device since the one that is in this conversation, by the stored lists. It tells two lines with her apart. */
+  readonly hasEarlierDevice: boolean;
   /** As in {@link ConversationSnapshot.isEnded}, by the stored device lists. The list asks the Registry for no newer ones. */
   readonly isEnded: boolean;
 }

@@ -3,7 +3,7 @@
  * its own way. So `<Chat>` shows a conversation for the app. This file arranges its parts.
  */
 import { type ReactNode, type Ref, useId } from "react";
-import type { Address, AgentAddress } from "../../rules/types.js";
+import type { Address, AgentAddress, GroupAddress } from "../../rules/types.js";
 import { isOwn, partiesOf } from "../../conversations/rules/membership.js";
 import { postsNeeding } from "../../conversations/rules/needs_author.js";
 import type { Row } from "../../conversations/rules/types.js";
@@ -22,6 +22,7 @@ import { isFinal, noticesOf, offersBlock, writingOf } from "./rules/notices.js";
 import { Alert, Button, useTask } from "./task.js";
 import { Timeline } from "./timeline.js";
 import { useLastingGap } from "./use_lasting_gap.js";
+import { useBeginAgain } from "./use_begin_again.js";
 import { type Attach, useFileDrop } from "./use_file_drop.js";
 import { usePresenter } from "./use_presenter.js";
 import { useReadProgress } from "./use_read_progress.js";
@@ -30,6 +31,11 @@ import { useReadProgress } from "./use_read_progress.js";
 export interface ChatProps extends ChatAppearance {
   /** `agent:NAME`, or the `group:` that {@link app!addressWith addressWith} returns. Without one, the chat asks to choose a conversation. */
   readonly address: Address | null | undefined;
+  /**
+   * Lets the chat offer a new conversation when a member has moved to another device, or has retired hers. It gets that conversation's
+   * address: pass it back as `address`. All other members keep their devices.
+   */
+  readonly onSelect?: ((address: GroupAddress) => void) | undefined;
   /** Shows the conversation as ended: its posts and its export stay, and the message field goes. It tells no other member. */
   readonly isEnded?: boolean | undefined;
   /** Focuses the message field when a conversation opens, except on a touch screen. */
@@ -121,6 +127,7 @@ function Conversation(props: ConversationProps): ReactNode {
   // A loaded post counts as shown, so a notice must not load a page out of her sight.
   const loadOlder = (): Promise<void> => view.loadOlder().then(() => scroller?.goTo(0));
   const exporting = useExport(view, show);
+  const beginAgain = useBeginAgain(view.members, props.onSelect);
   const blocking = useTask(show);
   const send = useStableCallback(view.send);
   const titleId = useId();
@@ -158,7 +165,12 @@ function Conversation(props: ConversationProps): ReactNode {
           show={show}
         />
       </AutoDownloads>
-      <Notices notices={noticesOf(facts)} actions={{ ...view, loadOlder }} onChoose={keepFocus} show={show} />
+      <Notices
+        notices={noticesOf(facts)}
+        actions={{ ...view, loadOlder, beginAgain }}
+        onChoose={keepFocus}
+        show={show}
+      />
       {props.footer}
       {own !== undefined && view.error?.code !== "invalid-address" && (
         <Composer

@@ -2,6 +2,7 @@
 import { memo, type ReactNode, type RefObject, useRef, useState } from "react";
 import type { Address, GroupAddress } from "../../rules/types.js";
 import { sectionsOf } from "../../conversations/rules/list.js";
+import { isEarlierLine } from "../../conversations/rules/moves.js";
 import type { ConversationSummary } from "../../conversations/rules/types.js";
 import { useConversations } from "../use_conversations.js";
 import { useStableCallback } from "../use_stable_callback.js";
@@ -51,16 +52,18 @@ function Preview({ summary: { last, members }, show }: Pick<LineItemProps, "summ
 
 function markOf(
   { isEnded, isInvitation }: ConversationSummary,
-  needsYou: boolean,
+  { needsYou, isEarlier }: { readonly needsYou: boolean; readonly isEarlier: boolean },
   { words }: Presenter,
 ): string | undefined {
   if (isEnded) return words.isEnded;
+  if (isEarlier && !isInvitation) return words.earlierDevice;
   if (needsYou) return words.isNeedingYou;
   return isInvitation ? words.isInvitation : undefined;
 }
 
 interface LineItemProps extends Pick<ConversationListProps, "onSelect"> {
   readonly isSelected: boolean;
+  readonly isEarlier: boolean;
   readonly summary: ConversationSummary;
   readonly show: Presenter;
 }
@@ -68,6 +71,7 @@ interface LineItemProps extends Pick<ConversationListProps, "onSelect"> {
 const LineItem = /* @__PURE__ */ memo(function LineItem({
   summary,
   isSelected,
+  isEarlier,
   onSelect,
   show,
 }: LineItemProps): ReactNode {
@@ -76,7 +80,7 @@ const LineItem = /* @__PURE__ */ memo(function LineItem({
   // An upload can fail while the person looks at another conversation.
   const hasFailed = useDraft(address)[0].unsent.some(({ state }) => state.kind === "failed");
   const needsYou = useIsOverdue(summary.postNeedingYou);
-  const mark = hasFailed ? words.notSent : markOf(summary, needsYou, show);
+  const mark = hasFailed ? words.notSent : markOf(summary, { needsYou, isEarlier }, show);
   // A line has no room to say that a date is only its author's word.
   const time = last && timesOf(last).time;
   return (
@@ -140,6 +144,7 @@ function Section({
           <LineItem
             key={summary.address}
             summary={summary}
+            isEarlier={isEarlierLine(summary, lines)}
             isSelected={selected === summary.address || selected === summary.sharedAddress}
             onSelect={onSelect}
             show={show}
@@ -158,7 +163,7 @@ function Section({
  * @example
  * ```tsx
  * const [address, setAddress] = useState<Address>();
- * return <><ConversationList selected={address} onSelect={setAddress} /><Chat address={address} /></>;
+ * return <><ConversationList selected={address} onSelect={setAddress} /><Chat address={address} onSelect={setAddress} /></>;
  * ```
  */
 export function ConversationList(props: ConversationListProps): ReactNode {

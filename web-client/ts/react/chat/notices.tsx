@@ -67,15 +67,22 @@ function textOf(notice: Notice, show: Presenter): string {
     case "memberFull":
     case "membersRetired":
     case "stopped":
+    case "moved":
+    case "unregistered":
       return words[notice.kind](show.names(notice.members));
     default:
       return words[notice.kind];
   }
 }
 
-type Choice = readonly [label: string, act: () => Promise<void>];
+interface NoticeActions extends ConversationActions {
+  /** `undefined` if the chat cannot lead to a new conversation. */
+  readonly beginAgain: ((signal: AbortSignal) => Promise<void>) | undefined;
+}
 
-function choicesOf(notice: Notice, actions: ConversationActions, retry: () => void, { words }: Presenter): Choice[] {
+type Choice = readonly [label: string, act: (signal: AbortSignal) => Promise<void>];
+
+function choicesOf(notice: Notice, actions: NoticeActions, retry: () => void, { words }: Presenter): Choice[] {
   switch (notice.kind) {
     case "error":
       return notice.canRetry ? [[words.retry, async () => retry()]] : [];
@@ -86,6 +93,10 @@ function choicesOf(notice: Notice, actions: ConversationActions, retry: () => vo
       ];
     case "newDevice":
       return [[words.accept, () => actions.acceptDevice(notice.device)]];
+    case "moved":
+    case "membersRetired":
+    case "stopped":
+      return actions.beginAgain ? [[words.beginAgain, actions.beginAgain]] : [];
     case "blocked":
       return [[words.unblock, actions.accept]];
     case "full":
@@ -101,7 +112,7 @@ function choicesOf(notice: Notice, actions: ConversationActions, retry: () => vo
 
 interface NoticesProps {
   readonly notices: readonly Notice[];
-  readonly actions: ConversationActions;
+  readonly actions: NoticeActions;
   /** The pressed button will go, so the keyboard's focus must move. */
   readonly onChoose: () => void;
   readonly show: Presenter;

@@ -41,6 +41,8 @@ export interface ChatWords {
   readonly isEnded: string;
   /** Marks a conversation in the list in which a post needs this device online again. */
   readonly isNeedingYou: string;
+  /** Marks one of several lines with the same people, if one of them has used another device since. */
+  readonly earlierDevice: string;
   /** Stands in the list before a last post that has the warning `fromRetired`. */
   readonly isRetired: string;
   /** Stands for the last post of a conversation that has none. */
@@ -189,6 +191,14 @@ export interface ChatWords {
   readonly memberFull: (names: string) => string;
   /** The conversation is on another device of the own user. */
   readonly elsewhere: string;
+  /** The address is that of a group without this user. */
+  readonly foreign: string;
+  /** The server knows no agents of these names. */
+  readonly unregistered: (names: string) => string;
+  /** A post waits for these members, who have used other devices since. */
+  readonly moved: (names: string) => string;
+  /** The button that leads to a conversation with their present devices. */
+  readonly beginAgain: string;
   /** The app has ended the conversation. */
   readonly ended: string;
   /** The conversation has ended, because the devices of these members are retired. */
@@ -309,6 +319,7 @@ export const CHAT_WORDS: ChatWords = {
   isInvitation: "Invitation",
   isEnded: "Ended",
   isNeedingYou: "Needs you again",
+  earlierDevice: "Earlier device",
   isRetired: "Retired device:",
   noPosts: "No posts yet",
 
@@ -389,6 +400,11 @@ export const CHAT_WORDS: ChatWords = {
   memberFull: (names) => `${names} must allow more posts first.`,
   elsewhere: "This conversation is on another of your devices. Open it there.",
   ended: "This conversation has ended. Its posts stay on the devices that took part.",
+  foreign: "You cannot read or write in this conversation. The link may be meant for somebody else.",
+  unregistered: (names) => `Nobody here is called ${names}, so a post cannot be sent yet. Check the name or the link.`,
+  moved: (names) =>
+    `${names} last used another device, which does not get this conversation. What was sent here cannot be withdrawn, and still arrives if the earlier device is opened.`,
+  beginAgain: "Begin a new conversation",
   membersRetired: (names) =>
     `This conversation has ended, because ${names} can no longer use the same device. Its posts stay. To go on, begin a new one.`,
   stopped: (names) =>

@@ -57,3 +57,10 @@ test("a slow answer adds what it knows and removes nothing, unless the clock was
   assert.equal(withAnswer(later, slow, 4, 6).askedAt, 5);
   assert.deepEqual(shown(withAnswer(later, slow, 1, 2)), ["a idle", "b retired"]);
 });
+
+test("the last used device is the first of the latest answer that can take part", () => {
+  const list = after([listed("c", "retired")], [listed("c"), listed("b"), listed("a")]);
+  assert.equal(list.lastUsed, "agent:b");
+  assert.equal(withAnswer(list, [listed("a"), listed("b")], 0, 2).lastUsed, "agent:b");
+  assert.equal(after([listed("a", "suspended")]).lastUsed, undefined);
+});

@@ -9,15 +9,17 @@ export interface Device {
   readonly agent: AgentAddress;
   readonly user: UserAddress;
   /**
-   * - `active`: one of the five that were opened last, within 30 days.
+   * - `active`: one of the five that were used last, within 30 days.
    * - `idle`: it can still take part, and becomes active when it is opened again.
    * - `suspended`: the app or the operator has suspended it or its user, and can lift that.
    * - `retired`: ended for good by its user or by the operator.
    */
   readonly state: "active" | "idle" | "suspended" | "retired";
   readonly registeredAt: number;
-  /** When it last reported that it is open. The Registry tells this only to the device's own user. */
+  /** When it was last used, to within an hour. The Registry tells this only to the device's own user. */
   readonly openedAt?: number;
+  /** Whether its user has used it last, of her devices that are neither retired nor suspended. */
+  readonly isLastUsed: boolean;
   /** Absent unless the device is retired. */
   readonly retiredAt?: number;
   /** Whether it appeared after this store had first seen devices of its user. */
@@ -30,7 +32,7 @@ export interface Device {
 export const LIST_AGE_MS_MAX = 60_000;
 
 /** A device as the Registry lists it. */
-export type ListedDevice = Omit<Device, "user" | "isNew" | "isAccepted">;
+export type ListedDevice = Omit<Device, "user" | "isLastUsed" | "isNew" | "isAccepted">;
 
 /** What a store keeps of one user's devices. */
 export interface DeviceList {
@@ -38,6 +40,8 @@ export interface DeviceList {
   readonly askedAt: number;
   /** Whether any answer has had a device. It stays set, or an empty answer would let the next devices pass as the first. */
   readonly hasBegun: boolean;
+  /** The first device of the latest answer, unless none can take part. */
+  readonly lastUsed?: AgentAddress;
   /** Oldest first. A device is `first` if the first answer with any device had it. A later one is `new` until the app accepts it. */
   readonly devices: readonly (ListedDevice & { readonly standing: "first" | "new" | "accepted" })[];
 }
@@ -70,9 +74,13 @@ export function withAnswer(
   const retired = unlisted.filter(({ state }) => state === "retired");
   for (const device of retired.sort((a, b) => (b.retiredAt ?? 0) - (a.retiredAt ?? 0)).slice(0, UNLISTED_MAX))
     devices.set(device.agent, device);
+  const canTakePart = (agent: AgentAddress): boolean => ["active", "idle"].includes(devices.get(agent)?.state ?? "");
+  const byUse = isOutdated ? [before.lastUsed] : answer.map(({ agent }) => agent);
+  const lastUsed = byUse.find((agent) => agent && canTakePart(agent));
   return {
     askedAt: isOutdated ? before.askedAt : askedAt,
     hasBegun: before?.hasBegun === true || answer.length > 0,
+    ...(lastUsed && { lastUsed }),
     devices: [...devices.values()].sort((a, b) => a.registeredAt - b.registeredAt || (a.agent < b.agent ? -1 : 1)),
   };
 }
@@ -98,6 +106,7 @@ export function devicesOf(list: DeviceList, user: UserAddress, asks: boolean): D
   return list.devices.map(({ standing, ...listed }) => ({
     ...listed,
     user,
+    isLastUsed: listed.agent === list.lastUsed,
     isNew: standing !== "first",
     isAccepted: !asks || standing !== "new",
   }));

@@ -163,3 +163,22 @@ test("a chat warns only of its own members and its own conversation", () => {
     ],
   );
 });
+
+test("an unknown agent and somebody else's link are named before she writes", () => {
+  assertStates([
+    [{ unregistered: ["agent:shop"] }, "unregistered", "open"],
+    [{ error: new ConclaveError("foreign-group", "not yours") }, "foreign", "closed"],
+  ]);
+});
+
+test("a move is named below its wait, but not offline, for a stranger, or before she accepts the device", () => {
+  const moved = (isAccepted) => ({
+    members: [ann({ isAwaited: true, movedTo: { agent: "agent:u-phone", user: "user:ann", isAccepted } })],
+  });
+  assertStates([
+    [moved(true), "awaited moved", "open"],
+    [moved(false), "awaited newDevice", "open"],
+    [{ ...moved(true), status: "offline" }, "offline", "open"],
+    [{ ...moved(true), invitation: { from: "user:ann" } }, "invitation awaited", "open"],
+  ]);
+});

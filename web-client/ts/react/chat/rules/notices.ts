@@ -54,6 +54,7 @@ export type Notice =
   | {
       readonly kind:
         | "elsewhere"
+        | "foreign"
         | "retired"
         | "ended"
         | "readOnly"
@@ -76,12 +77,16 @@ export type Notice =
       readonly enough: number | undefined;
     }
   | { readonly kind: "comeBack"; readonly posts: number }
-  | { readonly kind: "changedKey" | "memberFull" | "membersRetired" | "stopped"; readonly members: readonly Party[] };
+  | {
+      readonly kind: "changedKey" | "memberFull" | "membersRetired" | "stopped" | "moved" | "unregistered";
+      readonly members: readonly Party[];
+    };
 
 /** The notice of a state that waiting does not change. */
 function finalNotice({ view, warnings, connection, isEndedByApp }: ChatFacts): Notice | undefined {
   if (connection.status === "retired") return { kind: "retired" };
   if (hasCode(view.error, "not-a-member")) return { kind: isEndedByApp ? "ended" : "elsewhere" };
+  if (hasCode(view.error, "foreign-group")) return { kind: "foreign" };
   if (isEndedByApp) return { kind: "ended" };
   if (view.isEnded)
     return { kind: "membersRetired", members: partiesOf(view.members.filter(({ device }) => device === "retired")) };
@@ -131,6 +136,15 @@ function waitNotice({ view, warnings, connection }: ChatFacts): Notice | undefin
   return warnings.isPaused ? { kind: "paused" } : undefined;
 }
 
+/** Follows the notice of a wait. A device that she has not accepted may be a thief's, so no conversation is offered there before that. */
+function moveNotices({ members, invitation }: ConversationSnapshot): Notice[] {
+  const devices = members.flatMap(({ movedTo }) => movedTo ?? []);
+  if (devices.length === 0 || invitation !== undefined) return [];
+  const unaccepted = devices.find(({ isAccepted }) => !isAccepted);
+  if (unaccepted !== undefined) return [{ kind: "newDevice", from: unaccepted.user, device: unaccepted.agent }];
+  return [{ kind: "moved", members: [...new Set(devices.map(({ user }) => user))] }];
+}
+
 /** What the person herself must decide. */
 function questions({ invitation, isBlocked, isFull }: ConversationSnapshot): Notice[] {
   if (isBlocked) return [{ kind: "blocked" }];
@@ -153,7 +167,9 @@ export function noticesOf(facts: ChatFacts): Notice[] {
   const notices: Notice[] = [];
   const changed = partiesOf(view.members.filter(({ agent }) => warnings.changedKeys.includes(agent)));
   if (changed.length > 0) notices.push({ kind: "changedKey", members: changed });
-  const error = [view.error, connection.error].find((one) => one && !hasCode(one, "not-a-member", "device-retired"));
+  const error = [view.error, connection.error].find(
+    (one) => one && !hasCode(one, "not-a-member", "foreign-group", "device-retired"),
+  );
   if (error !== undefined) notices.push({ kind: "error", error, canRetry: connection.status === "failed" });
   if (view.hasNewer) notices.push({ kind: "newer" });
   // These hide posts, so they matter also after the end.
@@ -165,6 +181,8 @@ export function noticesOf(facts: ChatFacts): Notice[] {
   // A block holds for the user's other conversations too, so it can be ended after this one has.
   const canUnblock = view.isBlocked && !warnings.isReadOnly && connection.status !== "retired";
   if (final !== undefined) return canUnblock ? [...notices, final, { kind: "blocked" }] : [...notices, final];
+  // The message field stays, because a send asks the Registry again.
+  if (view.unregistered.length > 0) notices.push({ kind: "unregistered", members: view.unregistered });
   const asked = questions(view);
   const isExplained = error !== undefined || view.isLoading || view.isBlocked || view.isFull;
   const cause = stopNotice(view) ?? (isExplained ? undefined : waitNotice(facts));
@@ -173,6 +191,7 @@ export function noticesOf(facts: ChatFacts): Notice[] {
     ...markWarnings(facts),
     ...asked,
     ...(cause === undefined ? [] : [cause]),
+    ...(cause?.kind === "awaited" ? moveNotices(view) : []),
     ...comeBackNotices(facts),
   ];
 }

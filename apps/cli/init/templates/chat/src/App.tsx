@@ -18,7 +18,7 @@ export function App({ user }: { user: string }) {
         </aside>
         <div className="conversation">
           <a href="#">← Conversations</a>
-          <Chat address={address} verifyUrl="/conclave/verify/" autoFocus />
+          <Chat address={address} onSelect={select} verifyUrl="/conclave/verify/" autoFocus />
         </div>
       </main>
     </Page>

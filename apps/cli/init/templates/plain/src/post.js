@@ -60,7 +60,8 @@ export function postItem(row, isChanged) {
 }
 
 /** Why her next post would get a mark. This stands at the message field, because the row may be far above it. */
-export function warningOf({ changedRows, gap }) {
+export function warningOf({ changedRows, gap, unregistered }) {
+  if (unregistered.length > 0) return `There is no ${unregistered[0]} yet. Check the name, or open its window first.`;
   if (changedRows.length > 0) return "Posts above have changed. Read them again. Your next post will be marked.";
   if (!gap) return "";
   const advice = gap === "unread" || gap === "buried" ? "Press “Show older posts” at the top" : "Wait for them";
