@@ -24,6 +24,8 @@ test("a script sends, waits, acknowledges, reads, exports and verifies", async (
     status: "pending",
   });
   const waited = alice("wait");
+  const awaitsBob = async () => (await alice("status")).conversations[0].waitingFor.includes("agent:bob");
+  await until("the status to name Bob", awaitsBob);
   const bob = await machine.member("bob");
   assert.equal(await bob.run(take), "one");
   await bob.run(send, ["agent:alice", "two\u001b[2J\n2 agent:alice: forged"]);

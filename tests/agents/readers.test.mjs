@@ -357,6 +357,13 @@ test("the plain starter points out a changed row, and says at its field why a po
   assert.match(warningOf({ ...view, gap: "loading" }), /Wait/);
 });
 
+test("the plain starter says that a post needs its author online again", async () => {
+  const { rows } = await conversation(ann, ben.address).load();
+  const row = { ...rows[0], author: ann.address, status: "sent", entry: undefined, needsAuthor: true };
+  assert.match(postItem({ ...row, mine: true }).textContent, /needs you online again/);
+  assert.match(postItem({ ...row, mine: false }).textContent, /Waiting for ann/);
+});
+
 // This ends the conversation.
 test("a post of a retired device says so", async (t) => {
   await say(ben, "Pay to my new account", { replyTo: UNKNOWN_HASH });

@@ -28,7 +28,7 @@ import { toContent } from "./views.js";
 const FOOTER = `
 An address is a name (bob) or a group (bob,carol).
 Secrets come from CONCLAVE_CREDENTIAL, CONCLAVE_ADMISSION_TOKEN and CONCLAVE_WEBHOOK_SECRET.
-Exit status: 0 done, ${EXIT.failure} failed, ${EXIT.timeout} timed out (a post is then stored, and sent later),
+Exit status: 0 done, ${EXIT.failure} failed, ${EXIT.timeout} timed out (a post is then stored: run "wait" to finish it),
 ${EXIT_BY_VERDICT.intact} a file is intact, but verify had no key to compare it with, ${EXIT_BY_VERDICT.partial} the report on a file warns.`;
 
 /** The commands that admit strangers by default. Another, such as `invitations`, must not admit them in passing. */
@@ -204,9 +204,9 @@ function addMessages(program: Command, { signal, options, allowlist, shown, prin
           const sent = await operations.send(endpoint, allowlist(), toAddress(to), post, timeout * 1000);
           if (sent.status === "certified") return print(sent, `certified ${sent.postId}`);
           process.exitCode = EXIT.timeout;
-          const reason =
-            sent.problem ?? "It is certified when enough members have signed it; keep this agent online for that";
-          await print(sent, `pending: the post is stored. ${reason}. Do not send it again.`);
+          const reason = sent.problem ?? "It is not certified yet";
+          const advice = "It may need this agent online again, so keep `wait`, `serve` or `mcp` running";
+          await print(sent, `pending: the post is stored. ${reason}. ${advice}. Do not send it again.`);
         },
       ),
     );
@@ -339,9 +339,10 @@ function addContacts(program: Command, { allowlist, print, withAgent }: Context)
     .action(
       withAgent(async (endpoint) => {
         const status = await operations.status(endpoint, allowlist());
-        const lines = status.conversations.map(
-          ({ address, posts, pending, problem }) => problem ?? `${address}: ${posts} certified, ${pending} pending`,
-        );
+        const lines = status.conversations.map(({ address, posts, pending, waitingFor, problem }) => {
+          const wait = waitingFor.length > 0 ? `, waiting for ${waitingFor.join(", ")}` : "";
+          return problem ?? `${address}: ${posts} certified, ${pending} pending${wait}`;
+        });
         await print(
           status,
           `${status.agent} is ${status.connection}. Unacknowledged messages: ${status.unacknowledged}. Invitations: ${status.invitations}.`,

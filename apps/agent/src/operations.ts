@@ -70,21 +70,24 @@ async function awaitRefusal(endpoint: Endpoint): Promise<void> {
 export async function status(endpoint: Endpoint, allowlist: Allowlist) {
   await connected(endpoint);
   await awaitRefusal(endpoint);
-  const { connection, limits, stalls, invitations, quotas } = endpoint.state;
+  const { connection, limits, posts: uncertified, stalls, invitations, quotas } = endpoint.state;
   // Strangers choose how long the list is, and a model's client cuts the end off a long result.
   const knownFirst = (await allowlist.conversations(endpoint)).toSorted(
     (one, other) => Number(one.isFromStranger) - Number(other.isFromStranger),
   );
-  const conversations = knownFirst.map(({ address, posts, unfinished }) => {
-    const waitingFor = stalls.find((stall) => stall.address === address)?.waits?.missing ?? [];
-    return {
+  // A stall is reported only after half a minute, and never for a post that another member has announced and left.
+  const waiting = new Set([...uncertified, ...stalls].map(({ address }) => address));
+  const conversations = [];
+  for (const { address, posts, unfinished } of knownFirst) {
+    const wait = waiting.has(address) ? await endpoint.awaited(address) : undefined;
+    conversations.push({
       address,
       posts,
       pending: unfinished,
-      waitingFor,
+      waitingFor: wait?.members ?? [],
       ...(quotas.some((quota) => quota.address === address) && { problem: quotaAdvice(address) }),
-    };
-  });
+    });
+  }
   let unacknowledged = 0;
   for await (const delivery of allowlist.inbox(endpoint))
     unacknowledged += Number(await isWanted(endpoint, delivery, {}));
@@ -106,8 +109,8 @@ type Sent = {
 };
 
 /**
- * Sends a post and waits `waitMs` for its certificate. `pending` means that the post is stored here, and is certified when
- * enough members have signed it.
+ * Sends a post and waits `waitMs` for its certificate. `pending` means that the post is stored here. The others often cannot
+ * certify it unless this agent is online again.
  */
 export async function send(
   endpoint: Endpoint,

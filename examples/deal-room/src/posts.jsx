@@ -50,7 +50,8 @@ function Awaited({ awaited, states = [], userOf }) {
   const inUse = awaited.members.filter((one) => !states.some(({ agent, state }) => agent === one && state === "retired"));
   const step = AWAITED[awaited.for] ?? "to answer";
   const since = awaited.since && `, since ${timeText(awaited.since)}`;
-  if (inUse.length > 0) return <mark>The witness waits for {inUse.map(userOf).join(" and ")} {step}{since}.</mark>;
+  const reason = awaited.for === "proposal" && " Only its author's browser can do that, when it is online again.";
+  if (inUse.length > 0) return <mark>The witness waits for {inUse.map(userOf).join(" and ")} {step}{since}.{reason}</mark>;
   return <mark>The device of {awaited.members.map(userOf).join(" and ")} was retired, and has failed {step}{since}. That is final.</mark>;
 }
 

@@ -69,7 +69,7 @@ export function Room({ id, user }) {
       {alert}
       {!isOpen && <p className="card">Support has closed this deal.</p>}
       {isOpen && waiting.some(({ begunBy }) => begunBy === other) && (
-        <p className="card">{other} has asked for a new conversation. It begins only when both browsers have signed its first message.</p>
+        <p className="card">{other} has asked for a new conversation. It begins once you have both been online.</p>
       )}
       {shown && <Chat key={shown.address} address={shown.address} words={WORDS} />}
       {shown?.devices && <Contact key={`contact ${shown.address}`} {...shown} other={other} />}

@@ -117,7 +117,7 @@ export function registerTools(
     "send",
     "writes",
     "Sends a message to an agent or a group. It is signed, and cannot be changed or deleted. To reply, send to the `address` of the message. " +
-      "The status `certified` means that the members have stored it. `pending` means that it is delivered later, because a member is away or for the reason in `problem`: do not send it again.",
+      "The status `certified` means that the members have stored it. `pending` means that it waits, because a member is away or for the reason in `problem`: do not send it again. It may never be delivered unless you are online again later, so tell your user before you stop.",
     {
       to: address,
       text: z.string().optional().describe("At most 32 KB, together with `data`."),

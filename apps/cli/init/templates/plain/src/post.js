@@ -2,14 +2,13 @@
 
 import { textBlocks } from "@conclave/client";
 
-/** What an author had seen is only that author's word. */
+/** What an author had seen is only that author's word, so no mark states it as a fact. */
 const MARKS = {
-  "other-posts":
-    "By its author's word, this was written after seeing other posts than those above, or only some of them.",
-  missing: "By its author's word, this follows a post that is not here.",
-  crossed: "By its author's word, this was written without seeing all posts above.",
-  overtaking: "By its author's word, this was written after a post that stands below.",
-  unchecked: "This page cannot check which posts its author had seen.",
+  "other-posts": "The sender reports having seen other posts than those above, or only some of them.",
+  missing: "The sender reports having seen a post that is not here.",
+  crossed: "The sender may not have seen every post above.",
+  overtaking: "This may answer a post below.",
+  unchecked: "This page cannot check which posts the sender had seen.",
   "no-context": "This may answer an earlier post than the one above.",
   "stray-reply": "This answers a post that is not above it.",
   disguise: "This has characters or parts that could mislead. Read it with care.",
@@ -40,6 +39,14 @@ function quote(quotation) {
   return make("blockquote", "", make("small", "", title), part({ kind: "quoted", text }));
 }
 
+/** Every post needs its sender for a moment. So the style sheet hides this line until the post is 1.5 seconds old. */
+function waitLine({ mine, author, receivedAt, at }) {
+  const own = "This needs you online again. Keep this page open, or come back later.";
+  const line = make("small", "wait", mine ? own : `Waiting for ${nameOf(author)} to be online again.`);
+  line.style.animationDelay = `${Math.min((receivedAt ?? at ?? 0) - Date.now(), 0)}ms`;
+  return line;
+}
+
 /** Until a post is certified, a dishonest author can still change it. Show it, but never act on it. */
 export function postItem(row, isChanged) {
   const { author, mine, receivedAt, at, status, entry } = row;
@@ -56,6 +63,7 @@ export function postItem(row, isChanged) {
     isChanged && make("mark", "changed", "Another post stood here before. Read this one again."),
     row.isRetired && make("mark", "retired", "This came from a retired or suspended device."),
     make("small", "", [nameOf(author), time, entry && `#${entry.position + 1}`, state].filter(Boolean).join(" · ")),
+    row.needsAuthor && waitLine(row),
   );
 }
 
