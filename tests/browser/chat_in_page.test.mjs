@@ -107,11 +107,12 @@ describe("a chat in an app's page", () => {
     await page.locator(".conclave-last", { hasText: text.slice(0, 20) }).waitFor();
   }
 
+  // Only a new address causes the event `load`.
+  let sheets = 0;
   const useSheet = (href) =>
     page
       .locator("link")
       .evaluate((link, href) => new Promise((onload) => Object.assign(link, { onload, href })), `${href}?${sheets++}`);
-  let sheets = 0;
 
   /** A test that begins with the default props and an empty draft, and in which the page reports no error. */
   const check = (name, run) =>
@@ -152,6 +153,7 @@ describe("a chat in an app's page", () => {
   check("at 384 pixels, a notice, many files and a long text leave the field in sight", async () => {
     await useSheet("tailwind.css");
     await page.locator("[type=file]").setInputFiles(Array(6).fill(fileAt("offer.txt")));
+    await page.getByText("6 files attached").waitFor();
     await field.fill("a line\n".repeat(30));
     for (const className of LOW_CHATS) {
       await draw({ className, isEnded: true });

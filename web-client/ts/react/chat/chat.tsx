@@ -89,7 +89,7 @@ export function Chat(props: ChatProps): ReactNode {
       )}
       {effect && (
         <div className="conclave-drop" data-effect={effect}>
-          {effect === "copy" ? words.dropHere : words.noDrop}
+          <span>{effect === "copy" ? words.dropHere : words.noDrop}</span>
         </div>
       )}
     </div>

@@ -140,6 +140,8 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
           </FileCard>
         ))}
       </div>
+      {/* The tray may show only one of them, and she must know what she sends. */}
+      {draft.files.length > 1 && <p className="conclave-hint">{words.attached(draft.files.length)}</p>}
       {refusals && <RefusedFiles refusals={refusals} show={show} />}
       {draft.isTooLong && <Alert text={words.tooLong} />}
       <div className="conclave-field">

@@ -123,10 +123,12 @@ const LIST = `
 const FRAME = `
 .conclave-chat > * { --_inset: max(0.75rem, 2.5%, 50% - 24rem); flex: auto; display: flex; flex-direction: column; height: 100%; overflow: hidden auto; }
 .conclave-chat > .conclave-choose { gap: 0.75rem; align-items: center; justify-content: center; flex-basis: 12rem; padding: 1rem; color: var(--_quiet); }
+/* A post that arrives during a drag counts as seen, so this must not hide it. */
 .conclave-chat > .conclave-drop {
-  position: absolute; inset: 0.375rem; justify-content: center; height: auto; border: 2px dashed; border-radius: var(--_radius); pointer-events: none;
-  background: color-mix(in srgb, var(--_background) 94%, transparent); color: var(--_accent); font-weight: 600; text-align: center;
+  position: absolute; inset: 0.375rem; justify-content: end; height: auto; border: 2px dashed; border-radius: var(--_radius); pointer-events: none;
+  background: color-mix(in srgb, currentColor 10%, transparent); color: var(--_accent); font-weight: 600; text-align: center;
 }
+.conclave-drop > span { padding: 1.125rem; background: var(--_background); }
 .conclave-chat > .conclave-drop[data-effect="none"] { color: var(--_quiet); }
 .conclave-bar { flex: none; display: flex; gap: 0.625rem; align-items: center; min-height: 3.5rem; padding: 0.25rem 1rem; border-bottom: 1px solid var(--_line); }
 .conclave-bar > div:has(> h2) { flex: 1; min-width: 0; }
@@ -207,6 +209,8 @@ const POSTS = `
 }
 .conclave-receipt::-webkit-details-marker { display: none; }
 .conclave-post[data-mine] .conclave-receipt { flex-direction: row-reverse; margin-inline-start: auto; }
+/* Otherwise a page from right to left tears "7:15 AM" apart. */
+.conclave-time, .conclave-outcome, .conclave-when { unicode-bidi: plaintext; }
 .conclave-time { margin-inline-end: 0.25rem; }
 .conclave-outcome { color: var(--_warning); }
 .conclave-receipt:hover .conclave-outcome { text-decoration: underline; }
@@ -256,9 +260,9 @@ const POSTS = `
 const COMPOSER = `
 .conclave-composer { display: contents; }
 .conclave-chat .conclave-composer > * { margin-inline: var(--_inset); }
-.conclave-tray { flex-shrink: 1000; max-height: min(30dvh, 11rem); margin-top: 0.5rem; overflow-y: auto; }
+.conclave-tray { flex-shrink: 1000; max-height: min(30dvh, 12.5rem); margin-top: 0.5rem; overflow-y: auto; }
 .conclave-tray:has(> :not([data-state="sending"])) { min-height: 2.5rem; }
-.conclave-tray > *, .conclave-composer > .conclave-alert { margin-bottom: 0.375rem; }
+.conclave-tray > *, .conclave-composer > p { margin-block: 0 0.375rem; }
 .conclave-unsent { display: grid; gap: 0.375rem; padding: 0.5rem 0.625rem; overflow: hidden; border: 1px dashed var(--_edge); border-radius: calc(1.5 * var(--_radius)); }
 .conclave-unsent > p { max-height: 2lh; overflow: hidden; white-space: pre-wrap; }
 .conclave-unsent > .conclave-buttons > :first-child { flex: 1 10rem; width: auto; }

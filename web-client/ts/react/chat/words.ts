@@ -121,7 +121,9 @@ export interface ChatWords {
   readonly send: string;
   /** The label of the button that chooses files. */
   readonly attach: string;
-  /** Covers the chat while files are dragged over it. */
+  /** Counts the files of the next post, if it has several. */
+  readonly attached: (count: number) => string;
+  /** Stands on the chat while files are dragged over it. */
   readonly dropHere: string;
   /** The same, if the person cannot write. */
   readonly noDrop: string;
@@ -360,6 +362,7 @@ export const CHAT_WORDS: ChatWords = {
   placeholder: "Write a message",
   send: "Send",
   attach: "Attach a file",
+  attached: (count) => `${count} files attached`,
   dropHere: "Drop files to attach them",
   noDrop: "Files cannot be attached here",
   notAttached: (files, more) => `Not attached: ${files}${more > 0 ? ` (and ${more} more)` : ""}.`,
