@@ -8,6 +8,8 @@ const WORDS = {
   party: (party) => (party.startsWith("agent:deal-") ? `Witness ${party.at(-1).toUpperCase()}` : party.replace(/^\w+:/, "")),
 };
 
+const titleOf = ({ begunAt }) => `The conversation from ${timeText(begunAt)}`;
+
 /** The witness may certify a post a moment after this browser. */
 const WITNESS_LAG_MS = 2_000;
 
@@ -76,11 +78,11 @@ export function Room({ id, user }) {
       {isElsewhere && !shown && <MoveHere isFirst={!current} other={other} moveHere={moveHere} />}
       {ended.toReversed().map((one) => (
         <section key={one.address} aria-label="An ended conversation">
-          <h2>The conversation from {timeText(one.begunAt)}</h2>
           {isHere(one) ? (
-            <Chat address={one.address} words={WORDS} isEnded />
+            <Chat address={one.address} title={titleOf(one)} words={WORDS} isEnded />
           ) : (
             <div className="card">
+              <h2>{titleOf(one)}</h2>
               <p>This conversation has ended. It was in another browser.</p>
               {isOpen && <a href={`/api/deals/${id}/exports/${deal.conversations.indexOf(one) + 1}`}>Save the witness's copy</a>}
             </div>

@@ -10,10 +10,12 @@ import type { Row } from "../../conversations/rules/types.js";
 import { useConnection, useReadable, useSession } from "../provider.js";
 import { useConversation } from "../use_conversations.js";
 import { useStableCallback } from "../use_stable_callback.js";
+import { useGuarded } from "./app_code.js";
 import { AutoDownloads } from "./auto_downloads.js";
+import { CardsProvider, type DataCard, type DescribeData } from "./cards.js";
 import { Composer } from "./composer.js";
 import { ExportPanel, useExport } from "./export.js";
-import { Faces, Names } from "./names.js";
+import { Faces, Names, Title } from "./names.js";
 import { Notices, useWarnings } from "./notices.js";
 import { useIsOverdue } from "./outcome.js";
 import type { ChatAppearance, Presenter } from "./presenter.js";
@@ -36,6 +38,8 @@ export interface ChatProps extends ChatAppearance {
    * address: pass it back as `address`. All other members keep their devices.
    */
   readonly onSelect?: ((address: GroupAddress) => void) | undefined;
+  /** Stands above the members' names. It is neither sent nor signed, and no export has it. */
+  readonly title?: string | undefined;
   /** Shows the conversation as ended: its posts and its export stay, and the message field goes. It tells no other member. */
   readonly isEnded?: boolean | undefined;
   /** Focuses the message field when a conversation opens, except on a touch screen. */
@@ -46,6 +50,13 @@ export interface ChatProps extends ChatAppearance {
   readonly children?: ReactNode;
   /** Stands between the posts and the message field. */
   readonly footer?: ReactNode;
+  /**
+   * Draws a data part as your own card. If it returns nothing or throws, the chat shows the JSON. It gets only the first 12 parts of a
+   * post, and none of a post that has the mark `disguise`. To use hooks, return a component.
+   */
+  readonly renderData?: ((card: DataCard) => ReactNode) | undefined;
+  /** Words a data part in a quotation, in an unsent reply, and in the name that a screen reader says for a post. */
+  readonly describeData?: DescribeData | undefined;
   /** Returns what stands below a post whose line of signatures the person has opened. */
   readonly renderDetails?: ((row: Row) => ReactNode) | undefined;
   /** Returns a remark that follows a post, such as "The parcel was sent". It is no part of the history or the export. */
@@ -104,7 +115,9 @@ interface ConversationProps extends ChatProps {
 }
 
 function Conversation(props: ConversationProps): ReactNode {
-  const { address, own, show, isEnded = false, autoFocus = false, verifyUrl, renderDetails, renderAfter } = props;
+  const { address, own, show, isEnded = false, autoFocus = false, verifyUrl, title } = props;
+  const renderDetails = useGuarded("renderDetails", props.renderDetails);
+  const renderAfter = useGuarded("renderAfter", props.renderAfter);
   const endpoint = useReadable();
   const connection = useConnection();
   const view = useConversation(address);
@@ -138,7 +151,10 @@ function Conversation(props: ConversationProps): ReactNode {
       <div className="conclave-bar">
         <Faces parties={others} show={show} />
         <div>
-          <h2 id={titleId}>{others.length > 0 ? <Names parties={others} show={show} /> : words.untitled}</h2>
+          <h2 id={titleId}>
+            {title && <Title text={title} />}
+            {others.length > 0 ? <Names parties={others} show={show} /> : !title && words.untitled}
+          </h2>
         </div>
         {offersBlock(facts) && <Button label={words.block} onPress={() => (keepFocus(), blocking.run(view.block))} />}
         <Button label={words.export} onPress={exporting.start} isDisabled={!exporting.canStart} />
@@ -155,15 +171,24 @@ function Conversation(props: ConversationProps): ReactNode {
         />
       </div>
       <AutoDownloads view={view}>
-        <Timeline
-          own={own}
+        <CardsProvider
+          address={address}
           view={view}
-          isFinal={isFinal(facts)}
-          progress={progress}
-          renderDetails={renderDetails}
-          renderAfter={renderAfter}
-          show={show}
-        />
+          writing={writingOf(facts)}
+          getSeen={progress.getSeen}
+          renderData={props.renderData}
+          describeData={props.describeData}
+        >
+          <Timeline
+            own={own}
+            view={view}
+            isFinal={isFinal(facts)}
+            progress={progress}
+            renderDetails={renderDetails}
+            renderAfter={renderAfter}
+            show={show}
+          />
+        </CardsProvider>
       </AutoDownloads>
       <Notices
         notices={noticesOf(facts)}

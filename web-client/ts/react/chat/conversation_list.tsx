@@ -1,12 +1,15 @@
 /** `<ConversationList>` shows this device's conversations beside a `<Chat>`, each with its last post and its number of unread posts. */
 import { memo, type ReactNode, type RefObject, useRef, useState } from "react";
+import { describedExcerpt } from "../../rules/display/app_data.js";
 import type { Address, GroupAddress } from "../../rules/types.js";
 import { sectionsOf } from "../../conversations/rules/list.js";
 import { isEarlierLine } from "../../conversations/rules/moves.js";
 import type { ConversationSummary } from "../../conversations/rules/types.js";
 import { useConversations } from "../use_conversations.js";
 import { useStableCallback } from "../use_stable_callback.js";
-import { Faces, Names } from "./names.js";
+import { useGuardedText } from "./app_code.js";
+import type { DescribeData } from "./cards.js";
+import { Faces, Names, Title } from "./names.js";
 import { useIsOverdue } from "./outcome.js";
 import type { ChatAppearance, Presenter } from "./presenter.js";
 import { withStyles } from "./styles.js";
@@ -24,6 +27,16 @@ export interface ConversationListProps extends ChatAppearance {
   readonly selected?: Address | null | undefined;
   /** Gets the address in the form that is the same for all members. Pass it to {@link Chat}. */
   readonly onSelect: (address: GroupAddress) => void;
+  /** Returns what stands above the members' names in a line. It is neither sent nor signed. */
+  readonly titleOf?: ((conversation: ConversationSummary) => string | undefined) | undefined;
+  /** Words a data part of a line's last post. */
+  readonly describeData?: DescribeData | undefined;
+}
+
+/** The app's callbacks for a line, once they cannot throw. */
+interface LineWording {
+  readonly titleOf: (conversation: ConversationSummary) => string | undefined;
+  readonly describeData: DescribeData;
 }
 
 /** A narrow line cuts the name before its ending. Otherwise "offer.pdf….exe" could pass for a document. */
@@ -37,15 +50,20 @@ function FileName({ name }: { readonly name: string }): ReactNode {
   );
 }
 
-function Preview({ summary: { last, members }, show }: Pick<LineItemProps, "summary" | "show">): ReactNode {
+function Preview({
+  summary: { last, members },
+  describeData,
+  show,
+}: Pick<LineItemProps, "summary" | "describeData" | "show">): ReactNode {
   if (last === undefined) return show.words.noPosts;
   const author = last.mine ? show.words.you : members.length > 1 && show.name(last.from);
-  const fileName = last.text === "" ? last.fileName : undefined;
+  const text = describedExcerpt(last, (data) => describeData(data, last.from));
+  const fileName = text === "" ? last.fileName : undefined;
   return (
     <>
       {author && <bdi>{author}</bdi>}
       {author && ": "}
-      {fileName === undefined ? <bdi>{last.text}</bdi> : <FileName name={fileName} />}
+      {fileName === undefined ? <bdi>{text}</bdi> : <FileName name={fileName} />}
     </>
   );
 }
@@ -61,7 +79,7 @@ function markOf(
   return isInvitation ? words.isInvitation : undefined;
 }
 
-interface LineItemProps extends Pick<ConversationListProps, "onSelect"> {
+interface LineItemProps extends LineWording, Pick<ConversationListProps, "onSelect"> {
   readonly isSelected: boolean;
   readonly isEarlier: boolean;
   readonly summary: ConversationSummary;
@@ -73,6 +91,8 @@ const LineItem = /* @__PURE__ */ memo(function LineItem({
   isSelected,
   isEarlier,
   onSelect,
+  titleOf,
+  describeData,
   show,
 }: LineItemProps): ReactNode {
   const { address, sharedAddress, members, last, unread } = summary;
@@ -83,6 +103,7 @@ const LineItem = /* @__PURE__ */ memo(function LineItem({
   const mark = hasFailed ? words.notSent : markOf(summary, { needsYou, isEarlier }, show);
   // A line has no room to say that a date is only its author's word.
   const time = last && timesOf(last).time;
+  const title = titleOf(summary);
   return (
     <li>
       <button
@@ -93,11 +114,12 @@ const LineItem = /* @__PURE__ */ memo(function LineItem({
         onClick={() => onSelect(sharedAddress)}
       >
         <Faces parties={members} show={show} />
+        {title && <Title text={title} />}
         <Names parties={members} show={show} />
         <span className="conclave-when">{mark === undefined ? time && show.time(time) : <b>{mark}</b>}</span>
         <span className="conclave-last">
           {last?.isRetired && <b className="conclave-caution">{words.isRetired} </b>}
-          <Preview summary={summary} show={show} />
+          <Preview summary={summary} describeData={describeData} show={show} />
         </span>
         {unread > 0 && (
           <span className="conclave-badge">
@@ -110,7 +132,7 @@ const LineItem = /* @__PURE__ */ memo(function LineItem({
   );
 });
 
-interface SectionProps extends Pick<ConversationListProps, "selected" | "onSelect"> {
+interface SectionProps extends LineWording, Pick<ConversationListProps, "selected" | "onSelect"> {
   readonly lines: readonly ConversationSummary[];
   readonly label: string;
   readonly listRef: RefObject<HTMLUListElement | null>;
@@ -129,6 +151,8 @@ function Section({
   isLoading,
   selected,
   onSelect,
+  titleOf,
+  describeData,
   show,
 }: SectionProps): ReactNode {
   function showMore(): void {
@@ -147,6 +171,8 @@ function Section({
             isEarlier={isEarlierLine(summary, lines)}
             isSelected={selected === summary.address || selected === summary.sharedAddress}
             onSelect={onSelect}
+            titleOf={titleOf}
+            describeData={describeData}
             show={show}
           />
         ))}
@@ -177,9 +203,11 @@ export function ConversationList(props: ConversationListProps): ReactNode {
   const goToStrangers = (): void => strangersList.current?.querySelector("button")?.focus();
 
   const onSelect = useStableCallback(props.onSelect);
+  const titleOf = useGuardedText("titleOf", props.titleOf);
+  const describeData = useGuardedText("describeData", props.describeData);
   const { selected, className = "" } = props;
   const isEmpty = conversations.length + blocked.length === 0 && error === undefined;
-  const shared = { limit, setLimit, isLoading, selected, onSelect, show };
+  const shared = { limit, setLimit, isLoading, selected, onSelect, titleOf, describeData, show };
   const hasBoth = known.length > 0 && strangers.length > 0;
   return (
     <div ref={withStyles} className={`conclave-conversations ${className}`}>

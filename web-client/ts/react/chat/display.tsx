@@ -3,6 +3,7 @@ import type { ReactNode } from "react";
 import type { PostMark } from "../../rules/display/types.js";
 import type { AgentAddress, Party } from "../../rules/types.js";
 import type { Row } from "../../conversations/rules/types.js";
+import { QuotedText } from "./cards.js";
 import { Names } from "./names.js";
 import { Parts } from "./parts.js";
 import type { Presenter } from "./presenter.js";
@@ -43,8 +44,7 @@ function Quote({ row: { quotation }, members, onGoTo, show }: DisplayProps): Rea
         <u>{words.inReplyTo(quotation.number)}</u>{" "}
         {author?.isOwn ? <b>{words.you}</b> : <Names parties={[author?.party ?? quotation.author]} show={show} />}
       </button>
-      <div dir="auto">{quotation.text}</div>
-      {quotation.isShortened && <strong>{words.shortened}</strong>}
+      <QuotedText quotation={quotation} show={show} />
     </blockquote>
   );
 }
@@ -59,8 +59,8 @@ export function Display(props: DisplayProps): ReactNode {
     <>
       <div className="conclave-bubble">
         <Quote {...props} />
-        {/* Until a post is certified, a dishonest author can still replace its files. */}
-        <Parts key={row.hash} parts={row.parts} show={show} />
+        {/* Until a post is certified, a dishonest author can still replace its files and cards. */}
+        <Parts key={row.hash} hash={row.hash} parts={row.parts} show={show} />
       </div>
       {Array.from(marks, ([text, kind]) => (
         <p key={text} className={classOf(kind, row)} data-mark={kind}>

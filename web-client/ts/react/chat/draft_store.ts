@@ -4,7 +4,7 @@
  */
 import type { Row } from "../../conversations/rules/types.js";
 import type { ConversationActions } from "../../conversations/types.js";
-import { Draft, type UnsentPost } from "./rules/draft.js";
+import { type CardReply, Draft, type UnsentPost } from "./rules/draft.js";
 
 type Send = ConversationActions["send"];
 
@@ -42,6 +42,11 @@ export class DraftStore {
     return next !== undefined;
   }
 
+  reply(reply: CardReply, text: string, send: Send, seen: readonly Row[]): void {
+    const next = this.#draft.reply(reply, text, seen);
+    if (next !== undefined) void this.#send(next, send);
+  }
+
   retry(id: number, send: Send): void {
     const next = this.#draft.retry(id);
     if (next !== undefined) void this.#send(next, send);
@@ -57,7 +62,7 @@ export class DraftStore {
   }
 
   async #send({ draft, post }: { draft: Draft; post: UnsentPost }, send: Send): Promise<void> {
-    const { id, text, files, shown } = post;
+    const { id, text, files, shown, reply } = post;
     const sending = new AbortController();
     this.#sending.set(id, sending);
     this.#set(draft);
@@ -70,7 +75,8 @@ export class DraftStore {
       const done = sum(uploaded.values()) / Math.max(sum(uploaded.keys()), 1);
       this.#set(this.#draft.update(id, { kind: "sending", uploaded: done }));
     };
-    const failure = await send(text, { files, shown, onProgress, signal: sending.signal }).then(
+    const options = { files, shown, replyTo: reply?.to, onProgress, signal: sending.signal };
+    const failure = await send(reply?.body ?? text, options).then(
       () => undefined,
       (error: unknown) => ({ kind: "failed", error }) as const,
     );

@@ -1,6 +1,7 @@
 /** Shows users and agents, by their names or as coloured initials. */
 import type { ReactNode } from "react";
 import { isAgent, isUser } from "../../rules/addresses.js";
+import { markHidden } from "../../rules/content/hidden.js";
 import type { Party } from "../../rules/types.js";
 import type { Presenter } from "./presenter.js";
 
@@ -32,6 +33,11 @@ export function Names({ parties, show }: PartiesProps): ReactNode {
       })}
     </span>
   );
+}
+
+/** The app's title of a conversation. It often has a user's words, and could imitate a name. So always draw `Names` beside it. */
+export function Title({ text }: { readonly text: string }): ReactNode {
+  return <bdi className="conclave-title">{markHidden(text)}</bdi>;
 }
 
 interface AvatarProps {

@@ -6,6 +6,7 @@ import { memo, type ReactNode } from "react";
 import { BLOCK_LENGTH, textBlocks } from "../../rules/content/blocks.js";
 import { LINKS_MAX } from "../../rules/content/links.js";
 import type { ShownPart } from "../../rules/content/text.js";
+import { DataPart } from "./cards.js";
 import { PostFile } from "./files.js";
 import { blocksWithLinks } from "./links.js";
 import type { Presenter } from "./presenter.js";
@@ -25,20 +26,27 @@ function drawText({ kind, text }: ShownPart, partCount: number): ReactNode {
 }
 
 interface PartsProps {
+  /** That of the post. */
+  readonly hash: string;
   readonly parts: readonly ShownPart[];
   readonly show: Presenter;
 }
 
-export const Parts = /* @__PURE__ */ memo(function Parts({ parts, show }: PartsProps): ReactNode {
-  const drawn = parts.map((part, index) =>
-    part.kind === "file" ? (
-      <PostFile key={index} file={part.file} show={show} />
-    ) : (
+export const Parts = /* @__PURE__ */ memo(function Parts({ hash, parts, show }: PartsProps): ReactNode {
+  const drawn = parts.map((part, index) => {
+    if (part.kind === "file") return <PostFile key={index} file={part.file} show={show} />;
+    const text = (
       <div key={index} className="conclave-post-text" data-kind={part.kind} dir={part.kind === "data" ? "ltr" : "auto"}>
         {drawText(part, parts.length)}
       </div>
-    ),
-  );
+    );
+    if (part.kind === "text") return text;
+    return (
+      <DataPart key={index} hash={hash} index={index} show={show}>
+        {text}
+      </DataPart>
+    );
+  });
   const outsideBlocks = parts.reduce((sum, { text }) => sum + (text.length > BLOCK_LENGTH ? 0 : text.length), 0);
   if (parts.length <= PARTS_PER_BLOCK && outsideBlocks <= BLOCK_LENGTH) return drawn;
   return Array.from({ length: Math.ceil(parts.length / PARTS_PER_BLOCK) }, (_, index) =>

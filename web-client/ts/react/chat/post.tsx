@@ -2,6 +2,8 @@
 import { memo, type ReactNode, useEffect, useId, useRef, useState } from "react";
 import type { AgentAddress, Party } from "../../rules/types.js";
 import type { Row } from "../../conversations/rules/types.js";
+import { Guarded } from "./app_code.js";
+import { useDescribedText } from "./cards.js";
 import { Display } from "./display.js";
 import { Avatar, Names } from "./names.js";
 import { OutcomeText } from "./outcome.js";
@@ -32,7 +34,7 @@ interface PostProps {
   readonly outcomeFacts: OutcomeFacts;
   readonly scroller: Scroller | undefined;
   readonly onGoTo: (hash: string) => void;
-  readonly renderDetails: ((row: Row) => ReactNode) | undefined;
+  readonly renderDetails: (row: Row) => ReactNode;
   readonly show: Presenter;
 }
 
@@ -78,6 +80,7 @@ function SignerCount({ kind, done, members, show }: SignerCountProps): ReactNode
 export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps): ReactNode {
   const { row, continues, isLast, members, scroller, renderDetails, show } = props;
   const { words } = show;
+  const text = useDescribedText(row);
   const [isOpen, setIsOpen] = useState(false);
   const id = useId();
   const item = useRef<HTMLLIElement>(null);
@@ -105,7 +108,7 @@ export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps)
           className="conclave-receipt"
           tabIndex={isLast ? 0 : -1}
           id={id}
-          aria-label={labelOf(row, props.isChanged, show)}
+          aria-label={labelOf({ ...row, text }, props.isChanged, show)}
           // The name goes on with what the line shows.
           aria-labelledby={`${id} ${id}-outcome ${id}-number${isOpen ? ` ${id}-steps` : ""}`}
         >
@@ -130,7 +133,13 @@ export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps)
             {words.quorum(quorum, members.length)}
           </div>
         )}
-        {isOpen && <div aria-live="off">{renderDetails?.(row)}</div>}
+        {isOpen && (
+          <div aria-live="off">
+            <Guarded prop="renderDetails" resetKey={row}>
+              {renderDetails(row)}
+            </Guarded>
+          </div>
+        )}
       </details>
     </li>
   );

@@ -87,6 +87,8 @@ const COMMON = `
 .conclave-faces > * + * { margin-top: 0.875rem; margin-inline-start: -0.5rem; }
 .conclave-names { display: block; overflow: hidden; font-weight: 600; text-overflow: ellipsis; white-space: nowrap; }
 .conclave-names > :not(:last-child)::after { content: ", "; color: var(--_quiet); }
+.conclave-title { display: block; width: fit-content; max-width: 100%; overflow: hidden; font-weight: 600; text-overflow: ellipsis; white-space: nowrap; }
+.conclave-title + .conclave-names { font-size: 0.8125rem; font-weight: 400; }
 .conclave-names small {
   display: inline; padding: 0 0.4rem; border: 1px solid var(--_line); border-radius: 1rem; color: var(--_quiet); font-size: 0.6875rem; font-weight: 400;
 }
@@ -102,6 +104,7 @@ const LIST = `
 .conclave-line:hover { background: var(--_sunken); }
 .conclave-line[aria-current] { background: color-mix(in srgb, var(--_accent) 12%, transparent); }
 .conclave-line > .conclave-faces { grid-row: 1 / 3; }
+.conclave-line > .conclave-title + .conclave-names { grid-area: 2 / 2 / 3 / 4; }
 .conclave-when { color: var(--_quiet); font-size: 0.75rem; white-space: nowrap; }
 .conclave-when > b { color: var(--_warning); font-weight: 600; }
 .conclave-last { grid-column: 2; display: flex; overflow: hidden; color: var(--_quiet); font-size: 0.8125rem; white-space: pre; }
@@ -133,6 +136,7 @@ const FRAME = `
 .conclave-bar { flex: none; display: flex; gap: 0.625rem; align-items: center; min-height: 3.5rem; padding: 0.25rem 1rem; border-bottom: 1px solid var(--_line); }
 .conclave-bar > div:has(> h2) { flex: 1; min-width: 0; }
 .conclave-bar h2 { margin: 0; padding: 0; border: 0; color: inherit; font: inherit; font-size: 1rem; line-height: 1.35; letter-spacing: normal; }
+.conclave-bar .conclave-title { display: -webkit-box; -webkit-box-orient: vertical; -webkit-line-clamp: 3; white-space: normal; }
 /* The person must know who reads her posts. */
 .conclave-bar .conclave-names { white-space: normal; }
 @media (max-width: 30rem) { .conclave-bar > .conclave-faces { display: none; } .conclave-bar .conclave-names { font-size: 0.875rem; } }
@@ -190,6 +194,13 @@ const POSTS = `
 }
 .conclave-quote .conclave-names { white-space: normal; }
 .conclave-quote .conclave-names small { border-color: inherit; color: inherit; }
+/* The containment keeps a card from painting over its post's marks. */
+.conclave-card {
+  contain: paint; overflow-x: auto; margin-inline: -0.375rem; padding: 0.625rem 0.75rem 0.25rem; border: 1px solid var(--_line);
+  border-radius: calc(1.5 * var(--_radius)); background: var(--_background); color: var(--_text);
+}
+.conclave-card > details > summary { width: fit-content; padding: 0.375rem 0.25rem; color: var(--_quiet); font-size: 0.75rem; cursor: pointer; }
+.conclave-card > details > .conclave-post-text { margin-bottom: 0.5rem; }
 /* A quotation leads here. */
 .conclave-post:has(.conclave-receipt:focus) > .conclave-bubble { outline: 1px solid var(--_accent); outline-offset: 2px; }
 .conclave-post > p { max-width: min(100%, 32rem); padding-top: 0.125rem; }

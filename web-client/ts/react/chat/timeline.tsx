@@ -4,6 +4,7 @@ import type { AgentAddress } from "../../rules/types.js";
 import { partyOfMember } from "../../conversations/rules/membership.js";
 import type { ConversationSnapshot, Row } from "../../conversations/rules/types.js";
 import type { ConversationActions } from "../../conversations/types.js";
+import { Guarded } from "./app_code.js";
 import { PostItem, type Signer } from "./post.js";
 import type { Presenter } from "./presenter.js";
 import { Button } from "./task.js";
@@ -16,8 +17,8 @@ interface TimelineProps {
   /** Whether the chat is in a state that waiting does not change. */
   readonly isFinal: boolean;
   readonly progress: ReadProgressState;
-  readonly renderDetails: ((row: Row) => ReactNode) | undefined;
-  readonly renderAfter: ((row: Row) => ReactNode) | undefined;
+  readonly renderDetails: (row: Row) => ReactNode;
+  readonly renderAfter: (row: Row) => ReactNode;
   readonly show: Presenter;
 }
 
@@ -32,7 +33,7 @@ export function Timeline({ own, view, isFinal, progress, renderDetails, renderAf
   const outcomeFacts = useMemo(() => ({ own, members: view.members, isFinal }), [own, view.members, isFinal]);
 
   const goTo = useGoTo(view, scroller);
-  const asides = rows.map((row) => renderAfter?.(row));
+  const asides = rows.map((row) => renderAfter(row));
   const items = rows.map((row, index) => {
     const isFirstNew = row.key === progress.firstNew;
     return (
@@ -51,7 +52,11 @@ export function Timeline({ own, view, isFinal, progress, renderDetails, renderAf
           renderDetails={renderDetails}
           show={show}
         />
-        {Boolean(asides[index]) && <li className="conclave-aside">{asides[index]}</li>}
+        {Boolean(asides[index]) && (
+          <Guarded prop="renderAfter" resetKey={row}>
+            <li className="conclave-aside">{asides[index]}</li>
+          </Guarded>
+        )}
       </Fragment>
     );
   });

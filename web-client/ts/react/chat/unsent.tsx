@@ -15,7 +15,7 @@ interface UnsentProps {
   readonly show: Presenter;
 }
 
-function Controls({ post: { state }, onCancel, onRetry, onEdit, show: { words } }: UnsentProps): ReactNode {
+function Controls({ post: { state, reply }, onCancel, onRetry, onEdit, show: { words } }: UnsentProps): ReactNode {
   if (state.kind === "sending")
     return (
       <>
@@ -23,27 +23,31 @@ function Controls({ post: { state }, onCancel, onRetry, onEdit, show: { words } 
         <Button label={words.cancel} onPress={onCancel} />
       </>
     );
+  const takeBack = <Button label={reply ? words.remove : words.edit} onPress={onEdit} />;
   // The endpoint has ended in the middle of the call. A second try could double the post, so the person must look first.
   if (hasCode(state.error, "delivery-pending"))
     return (
       <>
         <Alert text={words.maybeSent} />
-        <Button label={words.edit} onPress={onEdit} />
+        {takeBack}
       </>
     );
   return (
     <>
       <Alert text={`${words.notSent} ${words.error(state.error)}`} />
       {onRetry && <Button label={words.retry} onPress={onRetry} />}
-      <Button label={words.edit} onPress={onEdit} />
+      {takeBack}
     </>
   );
 }
 
 export function Unsent(props: UnsentProps): ReactNode {
-  const { text, files, state } = props.post;
+  const { text, files, state, reply } = props.post;
   return (
     <div className="conclave-unsent" data-state={state.kind}>
+      {reply && (
+        <p className="conclave-hint">{props.show.words.inReplyTo(reply.to.entry && reply.to.entry.position + 1)}</p>
+      )}
       {text !== "" && <p dir="auto">{text}</p>}
       {files.map((file, index) => (
         <FileCard key={index} file={file} show={props.show} />

@@ -2,6 +2,7 @@
 import { useSyncExternalStore } from "react";
 import type { Address } from "../../rules/types.js";
 import { addressesOf } from "../../conversations/rules/address.js";
+import type { Row } from "../../conversations/rules/types.js";
 import { useProvidedSession } from "../provider.js";
 import type { Session } from "../session.js";
 import { DraftStore } from "./draft_store.js";
@@ -10,12 +11,23 @@ import type { Draft } from "./rules/draft.js";
 const stores = /* @__PURE__ */ new WeakMap<Session, Map<string, DraftStore>>();
 
 /** The draft stays while the endpoint fails and opens again, but no other agent of the same provider gets it. */
-export function useDraft(address: Address): [Draft, DraftStore] {
+export function useDraftStore(address: Address): DraftStore {
   const session = useProvidedSession();
   const own = session.lastAddress;
   const key = own === undefined ? "" : `${own} ${addressesOf(address, own).address}`;
   const byKey = stores.get(session) ?? new Map<string, DraftStore>();
   const store = byKey.get(key) ?? new DraftStore(() => session.isStarted);
   stores.set(session, byKey.set(key, store));
+  return store;
+}
+
+export function useDraft(address: Address): [Draft, DraftStore] {
+  const store = useDraftStore(address);
   return [useSyncExternalStore(store.subscribe, store.get, store.get), store];
+}
+
+/** Unlike `useDraft`, it does not render its component at every key. */
+export function useHasReplied(store: DraftStore, row: Row): boolean {
+  const get = (): boolean => store.get().hasRepliedTo(row);
+  return useSyncExternalStore(store.subscribe, get, get);
 }

@@ -101,6 +101,8 @@ export interface ChatWords {
   readonly inReplyTo: (number: number | undefined) => string;
   /** Follows a quotation that lacks the end of its post. */
   readonly shortened: string;
+  /** Opens the JSON below a card that the app has drawn. */
+  readonly signedData: string;
   /** Stands in place of a quotation whose post is hidden, not loaded, or not above the reply. */
   readonly replyNotShown: string;
   /**
@@ -141,7 +143,7 @@ export interface ChatWords {
   readonly notSent: string;
   /** For a post of which it is not known whether it was stored. */
   readonly maybeSent: string;
-  /** The button that takes a file out of the next post. */
+  /** The button that takes a file out of the next post, or drops a card's unsent reply. */
   readonly remove: string;
   /** The button that saves a post's file. */
   readonly download: string;
@@ -353,6 +355,7 @@ export const CHAT_WORDS: ChatWords = {
   number: (number) => `#${number}`,
   inReplyTo: (number) => `In reply to ${number === undefined ? "an uncertified post" : `#${number}`}`,
   shortened: "Shortened here. Read the whole post.",
+  signedData: "Signed data",
   replyNotShown: "In reply to a post that is not shown",
   mark: markText,
   changed: "Another post stood here before. Read this one again.",

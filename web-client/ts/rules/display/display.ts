@@ -12,7 +12,7 @@ import { disguisesOf } from "./disguises.js";
 import { firstCharacters, shortenedText } from "./excerpt.js";
 import { orderMarks } from "./order.js";
 import type { Transcript, TranscriptPost } from "./transcript.js";
-import type { PostDisplay, PostMark } from "./types.js";
+import type { PostDisplay, PostMark, Quotation } from "./types.js";
 
 /** How many characters of a post its quotation has. */
 const QUOTED_LENGTH = 400;
@@ -56,11 +56,16 @@ function quotedLengthOf(whole: string, parts: readonly ShownPart[]): number {
   return Array.from(whole.slice(0, Math.max(cut, ...ends))).length;
 }
 
-const quotedWordsOf = /* @__PURE__ */ memoized((content: Content) => {
-  const { whole, parts } = wordsOf(content);
-  const text = shortenedText(whole, quotedLengthOf(whole, parts));
-  return { text, isShortened: text !== whole };
-});
+export const quotedWordsOf: (content: Content) => Pick<Quotation, "text" | "isShortened"> = /* @__PURE__ */ memoized(
+  (content: Content) => {
+    const { whole, parts } = wordsOf(content);
+    const text = shortenedText(whole, quotedLengthOf(whole, parts));
+    return { text, isShortened: text !== whole };
+  },
+);
+
+/** The `text` of `displayOf`. */
+export const textOf = (content: Content): string => wordsOf(content).text;
 
 /** Whether harmless characters of a post's text are left out. */
 export const isTidied = (content: Content): boolean => wordsOf(content).isTidied;

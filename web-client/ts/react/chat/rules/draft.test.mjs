@@ -80,3 +80,16 @@ test("blanks are not sent, and the longest text that is offered fits into a post
   });
   assert.ok(encodeContent(post).length <= 32_768);
 });
+
+test("a card's reply is sent once, also before its row has come, and leaves the field alone", () => {
+  const reply = { to: { hash: "offer" }, body: "Yes" };
+  const { draft, post } = typed("But", ["older"]).reply(reply, "Yes", ["older", "offer"]);
+  assert.deepEqual(post.shown, ["older", "offer"]);
+  const failed = draft.update(post.id, FAILED);
+  for (const next of [draft, failed, draft.stored(post.id), draft.stored(post.id).edit({}, [])]) {
+    assert.equal(next.reply(reply, "Yes", []), undefined);
+    assert.partialDeepStrictEqual(next.submit([]).post, { text: "But", shown: ["older"] });
+  }
+  assert.equal(failed.retry(post.id).post.reply, reply);
+  assert.equal(failed.takeBack(post.id).reply(reply, "Yes", []).draft.text, "But");
+});

@@ -4,16 +4,28 @@
  * Does no I/O.
  */
 import { CONTENT_BYTES_MAX } from "../../../rules/content/encode.js";
+import type { Content } from "../../../rules/types.js";
 import type { Row } from "../../../conversations/rules/types.js";
 
 /** The room that a post's context and framing take, if it counts announced posts of 31 members. */
 const CONTEXT_BYTES = 1_900;
 
-/** A post that has left the field, and is not stored yet. */
+/** A stored reply has a row a moment later, so only the last few must be remembered. */
+const REPLIED_MAX = 16;
+
+/** What a card's button sends. */
+export interface CardReply {
+  readonly to: Row;
+  readonly body: string | Content;
+}
+
+/** A post that has left the field or a card, and is not stored yet. */
 export interface UnsentPost {
   readonly id: number;
   readonly text: string;
   readonly files: readonly File[];
+  /** If it is present, it is sent, and `text` only describes it. */
+  readonly reply?: CardReply;
   /** The rows that its author had seen when she began to write. */
   readonly shown: readonly Row[];
   readonly state:
@@ -33,11 +45,14 @@ export class Draft {
   readonly unsent: readonly UnsentPost[];
   readonly #field: Field;
   readonly #nextId: number;
+  /** The hashes of the last posts to which a reply was stored. */
+  readonly #replied: readonly string[];
 
-  constructor(field = EMPTY, unsent: readonly UnsentPost[] = [], nextId = 0) {
+  constructor(field = EMPTY, unsent: readonly UnsentPost[] = [], nextId = 0, replied: readonly string[] = []) {
     this.#field = field;
     this.unsent = unsent;
     this.#nextId = nextId;
+    this.#replied = replied;
   }
 
   get text(): string {
@@ -64,7 +79,7 @@ export class Draft {
   /** `seen` counts only for the first edit: a post that arrives an instant before the Enter key is not what "yes" answers. */
   edit(change: Partial<Pick<Field, "text" | "files">>, seen: readonly Row[] | undefined): Draft {
     const shown = isBlank(this.#field) ? seen : (this.#field.shown ?? seen);
-    return new Draft({ ...this.#field, ...change, shown }, this.unsent, this.#nextId);
+    return new Draft({ ...this.#field, ...change, shown }, this.unsent, this.#nextId, this.#replied);
   }
 
   /** Empties the field, and returns the post to send. A second call finds nothing to send. */
@@ -73,7 +88,19 @@ export class Draft {
     const text = this.text.trim() === "" ? "" : this.text;
     const { files, shown = seen } = this.#field;
     const post: UnsentPost = { text, files, shown, id: this.#nextId, state: { kind: "sending" } };
-    return { draft: new Draft(EMPTY, [...this.unsent, post], this.#nextId + 1), post };
+    return { draft: new Draft(EMPTY, [...this.unsent, post], this.#nextId + 1, this.#replied), post };
+  }
+
+  /** Whether a card's reply to this row is unsent, or has just been stored. */
+  hasRepliedTo({ hash }: Row): boolean {
+    return this.#replied.includes(hash) || this.unsent.some(({ reply }) => reply?.to.hash === hash);
+  }
+
+  /** Returns the post to send for a card, and leaves the field alone. A second call finds nothing to send. */
+  reply(reply: CardReply, text: string, shown: readonly Row[]): { draft: Draft; post: UnsentPost } | undefined {
+    if (this.hasRepliedTo(reply.to)) return undefined;
+    const post: UnsentPost = { reply, text, files: [], shown, id: this.#nextId, state: { kind: "sending" } };
+    return { draft: new Draft(this.#field, [...this.unsent, post], this.#nextId + 1, this.#replied), post };
   }
 
   /** Returns the post to send again, unless it is being sent already. */
@@ -84,21 +111,23 @@ export class Draft {
 
   update(id: number, state: UnsentPost["state"]): Draft {
     const unsent = this.unsent.map((post) => (post.id === id ? { ...post, state } : post));
-    return new Draft(this.#field, unsent, this.#nextId);
+    return new Draft(this.#field, unsent, this.#nextId, this.#replied);
   }
 
   /** The post is in the store, and has a row from now on. */
   stored(id: number): Draft {
-    return new Draft(this.#field, this.#without(id), this.#nextId);
+    const replied = this.#replied.concat(this.#find(id)?.reply?.to.hash ?? []).slice(-REPLIED_MAX);
+    return new Draft(this.#field, this.#without(id), this.#nextId, replied);
   }
 
-  /** Moves a failed post back into the field, before what is there. */
+  /** Moves a failed post back into the field, before what is there. A card's reply is dropped, so that the card takes another. */
   takeBack(id: number): Draft {
     const post = this.#find(id);
     if (post?.state.kind !== "failed") return this;
+    if (post.reply) return new Draft(this.#field, this.#without(id), this.#nextId, this.#replied);
     const text = [post.text, this.text].filter((part) => part !== "").join("\n");
     const field = { text, files: [...post.files, ...this.files], shown: post.shown };
-    return new Draft(field, this.#without(id), this.#nextId);
+    return new Draft(field, this.#without(id), this.#nextId, this.#replied);
   }
 
   #find(id: number): UnsentPost | undefined {
