@@ -130,6 +130,18 @@ describe("the quick start", () => {
     assert.doesNotMatch(await dana.locator("body").innerText(), /agent:|user:/);
   });
 
+  test("the assistant asks with a card, and a double click on it sends one yes", async () => {
+    await send(dana, "order a pizza");
+    await lineOf(dana, "Shall I go ahead? Order a pizza").waitFor();
+    await dana.locator(".proposal button:enabled").first().waitFor();
+    await assertAccessibleInBothThemes(dana);
+    await dana.getByRole("button", { name: "Yes", exact: true }).dblclick();
+    await showsCertified(dana, "I have ordered it");
+    await showsCertified(dana, "Answered: Yes");
+    assert.equal(await dana.locator(".conclave-post[data-mine]", { hasText: "Yes" }).count(), 1);
+    assert.equal(await dana.locator(".conclave-post[data-mine]").last().locator("[data-mark]").count(), 0);
+  });
+
   test("two people talk, one of them on a phone, and a wrong address gets an explanation", async () => {
     ann = await app.signIn(await app.newDevice(PHONE), ANN);
     const writeTo = (email) =>

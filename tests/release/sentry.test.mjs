@@ -32,10 +32,10 @@ export const ConclaveSequencer = wrap(starter.ConclaveSequencer);
 export const ConclaveShard = wrap(starter.ConclaveShard);
 export const Assistant = wrap(
   class extends starter.Assistant {
-    async onMessage(message) {
+    async onMessage(message, context) {
       const files = [new File(["Oak & Iron"], "quote.txt")];
       await this.use((endpoint) => conversation(endpoint, message.address).send("The price of chairs", { files }));
-      return super.onMessage(message);
+      return super.onMessage(message, context);
     }
 
     // Does what Vite's plugin does after a save. Returns whether the first instance's endpoint had closed when the second's opened.

@@ -1,4 +1,5 @@
 import { Chat, ConversationList, useDevices, useSelectedConversation } from "@conclave/client/react";
+import { describeData, renderData } from "./cards.tsx";
 import { Devices } from "./Devices.tsx";
 import { NewConversation } from "./NewConversation.tsx";
 import { Page } from "./Page.tsx";
@@ -13,12 +14,19 @@ export function App({ user }: { user: string }) {
         <aside>
           <OtherDevices />
           <NewConversation />
-          <ConversationList selected={address} onSelect={select} />
+          <ConversationList selected={address} onSelect={select} describeData={describeData} />
           <Devices />
         </aside>
         <div className="conversation">
           <a href="#">← Conversations</a>
-          <Chat address={address} onSelect={select} verifyUrl="/conclave/verify/" autoFocus />
+          <Chat
+            address={address}
+            onSelect={select}
+            renderData={renderData}
+            describeData={describeData}
+            verifyUrl="/conclave/verify/"
+            autoFocus
+          />
         </div>
       </main>
     </Page>

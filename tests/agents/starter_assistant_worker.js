@@ -1,0 +1,52 @@
+// The starter's Worker, with the name that `AgentObjects` gives to its binding, and with methods for `AgentObjects.call`.
+import worker, { Assistant as RealAssistant } from "../../apps/cli/init/templates/chat/worker/index.ts";
+
+export * from "../../apps/cli/init/templates/chat/worker/index.ts";
+
+export class Assistant extends RealAssistant {
+  #repeats = false;
+  #gate;
+
+  /** The next message passes the library's checks, and then waits for `release`. */
+  hold() {
+    this.#gate = { reached: Promise.withResolvers(), opened: Promise.withResolvers() };
+  }
+
+  whenHeld() {
+    return this.#gate.reached.promise;
+  }
+
+  release() {
+    this.#gate.opened.resolve();
+  }
+
+  /** The next message is handled twice, as after a crash before its reply is stored. A real retry would take a minute. */
+  repeatNext() {
+    this.#repeats = true;
+  }
+
+  async onMessage(message, context) {
+    this.#gate?.reached.resolve();
+    await this.#gate?.opened.promise;
+    if (this.#repeats) await super.onMessage(message, context);
+    this.#repeats = false;
+    return super.onMessage(message, context);
+  }
+
+  stored(prefix) {
+    return Array.from(this.ctx.storage.kv.list({ prefix }), ([, value]) => value);
+  }
+
+  age(key, ms) {
+    const question = this.ctx.storage.kv.get(key);
+    this.ctx.storage.kv.put(key, { ...question, expiresAt: question.expiresAt - ms });
+  }
+}
+
+export default {
+  async fetch(request, env, ctx) {
+    const [, name, method] = new URL(request.url).pathname.split("/");
+    if (name !== "assistant") return worker.fetch(request, { ...env, Assistant: env.ASSISTANT }, ctx);
+    return Response.json({ result: await env.ASSISTANT.getByName(name)[method](...(await request.json())) });
+  },
+};
