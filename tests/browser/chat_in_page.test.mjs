@@ -81,7 +81,11 @@ describe("a chat in an app's page", () => {
     });
     server = await serve(project.path, { "content-security-policy": "style-src 'self'" });
     const permissions = ["clipboard-read", "clipboard-write"];
-    const context = await suite.browser.newContext({ permissions, viewport: { width: 400, height: 1200 } });
+    const context = await suite.browser.newContext({
+      permissions,
+      locale: "en-US",
+      viewport: { width: 400, height: 1200 },
+    });
     page = await context.newPage();
     page.setDefaultTimeout(SOON_MS);
     said = watch(page, "ann");

@@ -1,5 +1,5 @@
 /** One post of a chat: its author, all that it says, and the line below with its time and how far it is signed. */
-import { memo, type ReactNode, useEffect, useId, useRef, useState } from "react";
+import { memo, type ReactNode, useEffect, useRef, useState } from "react";
 import type { AgentAddress, Party } from "../../rules/types.js";
 import type { Row } from "../../conversations/rules/types.js";
 import { Guarded } from "./app_code.js";
@@ -82,7 +82,6 @@ export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps)
   const { words } = show;
   const text = useDescribedText(row);
   const [isOpen, setIsOpen] = useState(false);
-  const id = useId();
   const item = useRef<HTMLLIElement>(null);
   useEffect(() => {
     if (isOpen && item.current) scroller?.reveal(item.current);
@@ -104,26 +103,20 @@ export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps)
       <Display row={row} members={members} onGoTo={props.onGoTo} show={show} />
       {props.isChanged && <p className="conclave-alert">{words.changed}</p>}
       <details onToggle={({ currentTarget }) => setIsOpen(currentTarget.open)}>
-        <summary
-          className="conclave-receipt"
-          tabIndex={isLast ? 0 : -1}
-          id={id}
-          aria-label={labelOf({ ...row, text }, props.isChanged, show)}
-          // The name goes on with what the line shows.
-          aria-labelledby={`${id} ${id}-outcome ${id}-number${isOpen ? ` ${id}-steps` : ""}`}
-        >
-          <span id={`${id}-outcome`}>
+        <summary className="conclave-receipt" tabIndex={isLast ? 0 : -1}>
+          <span
+            className="conclave-spoken"
+            data-text={labelOf({ ...row, text }, props.isChanged, show)}
+            aria-live="off"
+          />
+          <span>
             <Time row={row} show={show} />{" "}
             <span className="conclave-outcome" aria-live={live}>
               <OutcomeText row={row} facts={props.outcomeFacts} show={show} />
             </span>
           </span>
-          {row.entry && (
-            <span id={`${id}-number`} aria-live="off">
-              {words.number(row.entry.position + 1)}
-            </span>
-          )}
-          <span id={`${id}-steps`} className="conclave-steps" aria-live="off">
+          {row.entry && <span aria-live="off">{words.number(row.entry.position + 1)}</span>}
+          <span className="conclave-steps" aria-live="off">
             <SignerCount kind="signed" done={signed} members={members} show={show} />
             <SignerCount kind="stored" done={stored} members={members} show={show} />
           </span>

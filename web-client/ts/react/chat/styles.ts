@@ -218,6 +218,9 @@ const POSTS = `
   display: flex; flex-wrap: wrap; gap: 0 0.625rem; align-items: center; width: fit-content; min-height: 1.75rem;
   border-radius: var(--_radius); color: var(--_quiet); font-size: 0.75rem; list-style: none; cursor: pointer;
 }
+/* Only for screen readers. A search or a copy skips generated text, and its alternative, after the slash, needs no layout either. */
+.conclave-spoken { position: absolute; width: 1px; height: 1px; overflow: hidden; clip-path: inset(50%); white-space: nowrap; }
+.conclave-spoken::before { content: attr(data-text); content: "." / attr(data-text); }
 .conclave-receipt::-webkit-details-marker { display: none; }
 .conclave-post[data-mine] .conclave-receipt { flex-direction: row-reverse; margin-inline-start: auto; }
 /* Otherwise a page from right to left tears "7:15 AM" apart. */
