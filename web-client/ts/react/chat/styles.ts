@@ -140,7 +140,6 @@ const FRAME = `
 /* The person must know who reads her posts. */
 .conclave-bar .conclave-names { white-space: normal; }
 @media (max-width: 30rem) { .conclave-bar > .conclave-faces { display: none; } .conclave-bar .conclave-names { font-size: 0.875rem; } }
-.conclave-bar h2 + p { margin: 0; overflow: hidden; color: var(--_quiet); font-size: 0.8125rem; text-overflow: ellipsis; white-space: nowrap; }
 .conclave-export:not(:empty) {
   display: grid; gap: 0.5rem; min-height: 3rem; padding: 0.75rem 1rem; overflow-y: auto;
   border-bottom: 1px solid var(--_line); background: var(--_sunken); font-size: 0.8125rem;

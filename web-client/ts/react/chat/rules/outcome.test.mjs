@@ -56,7 +56,7 @@ test("an old post is overdue at once, and a date in the future delays nothing", 
 });
 
 test("a long list of awaited members ends with a count", () => {
-  const show = new Presenter(undefined, "en-GB", new Date());
+  const show = new Presenter({ locale: "en-GB" }, new Date(), assert.fail);
   assert.equal(show.someNames(agents("abc")), "a, b and c");
   assert.equal(show.someNames(agents("abcdefg")), "a, b and 5 others");
 });
