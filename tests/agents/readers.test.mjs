@@ -396,6 +396,7 @@ test("the chat offers a new conversation with a member who has moved, in which t
   const notice = await until("the offer", () => page.querySelector("[data-kind=moved]"));
   assert.match(notice.textContent, /eva.? last used another device.*cannot be withdrawn/);
   assert.doesNotMatch(page.textContent, /Earlier device/);
+  assert.doesNotMatch(page.textContent, /Keep this page open/);
   notice.querySelector("button").click();
   assert.equal(await until("the address", () => selected), groupOf(dana, laptop, stays));
 

@@ -186,13 +186,14 @@ export function noticesOf(facts: ChatFacts): Notice[] {
   const asked = questions(view);
   const isExplained = error !== undefined || view.isLoading || view.isBlocked || view.isFull;
   const cause = stopNotice(view) ?? (isExplained ? undefined : waitNotice(facts));
+  const moves = cause?.kind === "awaited" ? moveNotices(view) : [];
   return [
     ...notices,
     ...markWarnings(facts),
     ...asked,
     ...(cause === undefined ? [] : [cause]),
-    ...(cause?.kind === "awaited" ? moveNotices(view) : []),
-    ...comeBackNotices(facts),
+    // Keeping this page open does not help while a member is on another device.
+    ...(moves.length > 0 ? moves : comeBackNotices(facts)),
   ];
 }
 
