@@ -9,7 +9,7 @@ import { ConclaveError } from "../../../web-client/ts/rules/errors.ts";
 import { Contacts } from "./contacts.mjs";
 import { Topic } from "./conversation.mjs";
 import { MemoryDatabase } from "./database.mjs";
-import { DAY, SECOND } from "./scheduler.mjs";
+import { SECOND } from "./scheduler.mjs";
 
 /** How long a first post waits for the deployment: the engine's `ATTACH_WAIT_MS`. */
 export const FIRST_POST_MS = 45 * SECOND;
