@@ -53,7 +53,7 @@ export interface LoadedPage<R> {
   /** The hashes of the unread posts. */
   readonly unread: ReadonlySet<string>;
   /** Like `deliveries`, with those of the devices that wait to be accepted. */
-  readonly inbox: readonly Unacknowledged[];
+  readonly allDeliveries: readonly Unacknowledged[];
   /** The entries of the inbox that `markRead` may acknowledge, oldest first. None is newer than the loaded history. */
   readonly deliveries: readonly Unacknowledged[];
 }
@@ -164,7 +164,7 @@ export class ConversationLoader {
       members,
       isEnded: ending !== undefined,
       unread,
-      inbox: marks.deliveries,
+      allDeliveries: marks.deliveries,
       deliveries,
     };
   }

@@ -13,9 +13,9 @@ const PAGE = {
   hasNewer: false,
   members: [],
   unread: new Set(["loaded"]),
-  inbox: [post("loaded")],
+  allDeliveries: [post("loaded")],
 };
-const UNREAD_ABOVE = { ...PAGE, unread: new Set(["older", "loaded"]), inbox: [post("older"), post("loaded")] };
+const UNREAD_ABOVE = { ...PAGE, unread: new Set(["older", "loaded"]), allDeliveries: [post("older"), post("loaded")] };
 
 test("a post in an older page is a gap before and after it is marked as read", () => {
   assert.deepEqual([gapOf(UNREAD_ABOVE, true), gapOf(PAGE, true), gapOf(PAGE, false)], ["unread", "buried", undefined]);
@@ -27,6 +27,10 @@ test("no older page is offered for a preview, although its gap is above the firs
 
 test("no older page is offered for the posts of a new device, unless it also has unread ones", () => {
   const members = [{ agent: "agent:phone", device: "unaccepted" }];
-  const withHeld = (page) => ({ ...page, members, inbox: [post("held", "agent:phone"), ...page.inbox] });
+  const withHeld = (page) => ({
+    ...page,
+    members,
+    allDeliveries: [post("held", "agent:phone"), ...page.allDeliveries],
+  });
   assert.deepEqual([gapOf(withHeld(PAGE), true), gapOf(withHeld(UNREAD_ABOVE), true)], ["hidden", "unread"]);
 });

@@ -14,19 +14,19 @@ interface Loaded {
   readonly hasNewer: boolean;
   readonly members: readonly MemberFacts[];
   readonly unread: ReadonlySet<string>;
-  readonly inbox: readonly Arrival[];
+  readonly allDeliveries: readonly Arrival[];
 }
 
 /** Returns the hash of the first post that is unread or from a `held` device, if it lies above the loaded `entries`. */
 export function buriedOf(loaded: Loaded, held = heldOf(loaded.members)): string | undefined {
-  const { entries, hasOlder, hasNewer, unread, inbox } = loaded;
+  const { entries, hasOlder, hasNewer, unread, allDeliveries } = loaded;
   if (!hasOlder) return undefined;
-  const first = inbox.find(({ author, hash }) => unread.has(hash) || held.includes(author))?.hash;
+  const first = allDeliveries.find(({ author, hash }) => unread.has(hash) || held.includes(author))?.hash;
   if (first === undefined || entries.findLast(({ hash }) => hash === first)) return undefined;
   if (!hasNewer) return first;
   // A delivery has no position, so only a later one among the entries shows that it is above them.
   const hashes = new Set(entries.map(({ hash }) => hash));
-  return inbox.some(({ hash }) => hashes.has(hash) && unread.has(hash)) ? first : undefined;
+  return allDeliveries.some(({ hash }) => hashes.has(hash) && unread.has(hash)) ? first : undefined;
 }
 
 /** `hasBuried` says whether posts above the rows were never shown. */
