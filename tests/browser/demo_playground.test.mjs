@@ -75,7 +75,10 @@ describe("the demo's playground", () => {
   test("the posts of a friend who wrote and left are shown, and are certified when he returns", async () => {
     await click("write-unseen");
     await shows("remark", "Ben wrote while you were offline");
-    await post("Ring twice").locator(".conclave-outcome").filter({ hasText: "Waiting for Ben" }).waitFor();
+    await post("Ring twice")
+      .locator(".conclave-outcome")
+      .filter({ hasText: /Waiting for .*Ben/ })
+      .waitFor();
     await shows("member-ben", "away");
     await click("end-experiment");
     await certified("Ring twice");

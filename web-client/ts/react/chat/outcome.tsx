@@ -31,5 +31,5 @@ interface OutcomeProps {
 export function OutcomeText({ row, facts, show }: OutcomeProps): ReactNode {
   const outcome = outcomeOf(row, facts, useIsOverdue(row));
   if ("members" in outcome) return show.words[outcome.kind](show.someNames(outcome.members));
-  return outcome.kind === "failed" ? show.words.failed(outcome.reason) : show.words[outcome.kind];
+  return show.words[outcome.kind];
 }

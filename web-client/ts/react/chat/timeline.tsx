@@ -7,6 +7,7 @@ import type { ConversationActions } from "../../conversations/types.js";
 import { Guarded } from "./app_code.js";
 import { PostItem, type Signer } from "./post.js";
 import type { Presenter } from "./presenter.js";
+import { isProposed } from "./rules/outcome.js";
 import { Button } from "./task.js";
 import { useGoTo } from "./use_go_to.js";
 import type { ReadProgressState } from "./use_read_progress.js";
@@ -31,6 +32,9 @@ export function Timeline({ own, view, isFinal, progress, renderDetails, renderAf
     return all.sort((one, other) => Number(other.isOwn) - Number(one.isOwn));
   }, [view.members, own]);
   const outcomeFacts = useMemo(() => ({ own, members: view.members, isFinal }), [own, view.members, isFinal]);
+  // A second object, so that a proposal does not render every post again.
+  const queuedFacts = useMemo(() => ({ ...outcomeFacts, isQueued: true }), [outcomeFacts]);
+  const hasProposal = rows.some(isProposed);
 
   const goTo = useGoTo(view, scroller);
   const asides = rows.map((row) => renderAfter(row));
@@ -46,7 +50,7 @@ export function Timeline({ own, view, isFinal, progress, renderDetails, renderAf
           continues={rows[index - 1]?.author === row.author && !isFirstNew && !row.followsGap && !asides[index - 1]}
           isLast={index === rows.length - 1}
           members={members}
-          outcomeFacts={outcomeFacts}
+          outcomeFacts={hasProposal && row.progress?.stage === "sent" ? queuedFacts : outcomeFacts}
           scroller={scroller}
           onGoTo={goTo}
           renderDetails={renderDetails}

@@ -77,12 +77,14 @@ export interface ChatWords {
   readonly waitsFor: (names: string) => string;
   /** The same for an own post that needs this device afterwards. */
   readonly waitsThenNeedsYou: (names: string) => string;
+  /** Another member's post that needs its author when its turn comes. */
+  readonly queued: (name: string) => string;
   /** An own post that needs this device when its turn comes. */
   readonly needsYou: string;
   /** A post that enough members have signed and stored. */
   readonly certified: string;
-  /** A post that will not be certified. The `reason` is English. */
-  readonly failed: (reason: string) => string;
+  /** A post that will not be certified, because a device is retired. */
+  readonly failed: string;
   /** Stands in a post's opened details. */
   readonly quorum: (needed: number, members: number) => string;
   /** The label of the members that have signed a post. */
@@ -343,9 +345,10 @@ export const CHAT_WORDS: ChatWords = {
   sent: "Sent, not certified",
   waitsFor: (names) => `Waiting for ${names}`,
   waitsThenNeedsYou: (names) => `Waiting for ${names}, then needs you online`,
+  queued: (name) => `Waiting for an earlier post, then needs ${name}`,
   needsYou: "Needs you online again",
   certified: "Certified",
-  failed: (reason) => `Not certified: ${reason}`,
+  failed: "Not certified: it needs a device that is retired",
   quorum: (needed, members) => `${needed} of ${members} devices must sign`,
   signed: "Signed",
   signedBy: (names) => `Signed by ${names || "nobody yet"}`,

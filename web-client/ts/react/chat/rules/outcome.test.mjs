@@ -19,7 +19,7 @@ function said(stage, { group = "abcd", signed = "", stored = "", retired = "", r
     { author: "agent:a", hash: "h", content: [], ...steps },
     { ...facts, arrivals: new Map([["h", arrival]]) },
   );
-  const outcome = outcomeOf(row, { own, members, isFinal }, isOverdue);
+  const outcome = outcomeOf(row, { own, members, isFinal, isQueued: more.isQueued }, isOverdue);
   return [outcome.kind, ...(outcome.members ?? [])].join(" ").replaceAll("agent:", "");
 }
 
@@ -39,6 +39,11 @@ test("another's post waits only for its author until she has signed it", () => {
   assert.equal(said("sent", { reader: "b" }), "waitsFor a");
   assert.equal(said("proposed", { reader: "b", signed: "bc" }), "waitsFor a");
   assert.equal(said("stored", { reader: "b", group: "ab", signed: "ab", stored: "b" }), "waitsFor a");
+});
+
+test("a post behind another does not blame its author, who may be online", () => {
+  assert.equal(said("sent", { reader: "b", isQueued: true }), "queued a");
+  assert.equal(said("sent", { isQueued: true }), "needsYou");
 });
 
 test("no wait is shown for a fresh post, for a preview, or in a final state", () => {

@@ -12,17 +12,21 @@ export const overdueInMs = (now: number, since = now): number => Math.max(Math.m
 
 /** How far a post has come. Each `kind` is also the key of its words. */
 export type Outcome =
-  | { readonly kind: "sending" | "notLeft" | "sent" | "needsYou" | "certified" }
-  | { readonly kind: "waitsFor" | "waitsThenNeedsYou"; readonly members: readonly Party[] }
-  | { readonly kind: "failed"; readonly reason: string };
+  | { readonly kind: "sending" | "notLeft" | "sent" | "needsYou" | "certified" | "failed" }
+  | { readonly kind: "waitsFor" | "waitsThenNeedsYou" | "queued"; readonly members: readonly Party[] };
 
-/** What all posts of a chat share. */
+/** What a post needs to know of its chat. */
 export interface OutcomeFacts {
   readonly own: AgentAddress | undefined;
   readonly members: readonly MemberFacts[];
   /** Whether the chat is in a state that waiting does not change. */
   readonly isFinal: boolean;
+  /** Whether it must wait until another, proposed post is certified. Its author may well be online. */
+  readonly isQueued?: boolean;
 }
+
+export const isProposed = ({ progress }: Row): boolean =>
+  progress?.stage === "proposed" || progress?.stage === "stored";
 
 /** The members that have taken a proposed post's current step, and how many must. */
 export function stepOf(post: PostEvent): { readonly done: readonly AgentAddress[]; readonly needed: number } {
@@ -41,7 +45,7 @@ function awaitedBy(post: PostEvent, { own, members }: OutcomeFacts): Party[] {
 export function outcomeOf(row: Row, facts: OutcomeFacts, isOverdue: boolean): Outcome {
   const { status, progress } = row;
   if (progress === undefined) return { kind: "certified" };
-  if (status === "failed") return { kind: "failed", reason: row.error ?? "" };
+  if (status === "failed") return { kind: "failed" };
   if (status === "waiting") return { kind: isOverdue ? "notLeft" : "sending" };
   if (facts.isFinal) return { kind: "sent" };
   const isOwn = row.author === facts.own;
@@ -52,5 +56,5 @@ export function outcomeOf(row: Row, facts: OutcomeFacts, isOverdue: boolean): Ou
   const members = awaitedBy(progress, facts);
   if (isOwn && row.needsAuthor)
     return members.length > 0 ? { kind: "waitsThenNeedsYou", members } : { kind: "needsYou" };
-  return members.length > 0 ? { kind: "waitsFor", members } : { kind: "sent" };
+  return members.length > 0 ? { kind: facts.isQueued ? "queued" : "waitsFor", members } : { kind: "sent" };
 }

@@ -1,0 +1,293 @@
+// Four people use the chat starter for a week, each with a laptop and a phone. Each day continues where the one before ended, and pages
+// really close. After each step, no post on an open page may wait in silence. The days are only names: the backend's clock is the real one.
+
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { listDevices } from "../../target/client-package/dist/app.js";
+import { Endpoint } from "../../target/client-package/dist/node.js";
+import { launch } from "../support/browser.mjs";
+import { press, send, showsCertified } from "../support/chat_page.mjs";
+import { Relay } from "../support/relay.mjs";
+import { UserMachine, serving } from "../support/release.mjs";
+import { StarterApp } from "../support/starter_app.mjs";
+import { SOON_MS, until } from "../support/until.mjs";
+
+const PHONE = { viewport: { width: 390, height: 844 }, hasTouch: true, isMobile: true };
+const BEGIN_AGAIN = "Begin a new conversation";
+/** Each look at a user's devices is a call to the Registry. */
+const LOOKUP_POLL_MS = 250;
+
+const machine = new UserMachine();
+const devices = [];
+/** Every post of the week, with its device and the link to its conversation. */
+const posts = [];
+/** The `observer` only asks the Registry. */
+let browser, relay, app, observer, ann, ben, cem, dan;
+
+/** One browser profile of a person. It has at most one page. */
+class Device {
+  #profile;
+  email;
+  /** Its agent's name. */
+  name;
+  /** `undefined` while it is closed. */
+  page;
+  isRetired = false;
+  /** The link to the conversation that was open when the page closed. */
+  #lastLink = "/";
+
+  /** Leaves the page open. */
+  static async signIn(email, options) {
+    const device = Object.assign(new Device(), { email });
+    device.#profile = await app.newDevice(options);
+    device.page = await app.signIn(device.#profile, email);
+    device.name = await device.#firstInRegistry();
+    devices.push(device);
+    return device;
+  }
+
+  async open(link = this.#lastLink) {
+    if (this.page) return void (await this.page.goto(link));
+    this.page = await app.open(this.#profile, link);
+    await app.isReady(this.page);
+  }
+
+  async close() {
+    this.#lastLink = this.page.url();
+    await this.page.close();
+    this.page = undefined;
+  }
+
+  /** Waits until a new conversation with its user would come here. */
+  becomesFirst() {
+    const isFirst = async () => (await this.#firstInRegistry()) === this.name;
+    return until(`the Registry to put this device of ${this.email} first`, isFirst, SOON_MS, LOOKUP_POLL_MS);
+  }
+
+  /** Sets the clocks of the page and its workers forward. */
+  async skipMinute() {
+    for (const thread of [this.page, ...this.page.workers()])
+      await thread.evaluate(() => {
+        const { now } = Date;
+        Date.now = () => now() + 60_000;
+      });
+  }
+
+  /** Presses a button that begins a conversation, and waits until that has taken the place of the last one. */
+  async begin(button) {
+    await press(this.page, button);
+    await this.page.locator(".conclave-chat:not(:has(.conclave-post)) textarea").waitFor();
+  }
+
+  async writeTo({ email }, text) {
+    await this.page.getByLabel("Write to a person").fill(email);
+    await this.begin("Write");
+    await this.send(text);
+  }
+
+  async send(text) {
+    await send(this.page, text);
+    await this.#post(text).waitFor();
+    posts.push({ device: this, link: this.page.url(), text });
+  }
+
+  /** Finds a new conversation in the list, and opens it. */
+  async receives(text) {
+    await this.page.locator(".conclave-line", { hasText: text }).click();
+    await showsCertified(this.page, text);
+  }
+
+  says(text, outcome) {
+    return this.#post(text).locator(".conclave-outcome", { hasText: outcome }).waitFor();
+  }
+
+  /** What the open chat shows at one moment. */
+  look() {
+    return this.page.evaluate(() => ({
+      notices: document.querySelector(".conclave-notices")?.innerText ?? "",
+      outcomes: [...document.querySelectorAll(".conclave-post:not([data-status=certified]) .conclave-outcome")].map(
+        ({ innerText }) => innerText,
+      ),
+    }));
+  }
+
+  #post(text) {
+    return this.page.locator(".conclave-post[data-status]", { hasText: text });
+  }
+
+  async #firstInRegistry() {
+    const listed = await listDevices(observer, `user:${this.email}`, { maxAgeMs: 0 });
+    return listed.find(({ isLastUsed }) => isLastUsed).agent.slice("agent:".length);
+  }
+}
+
+/** Her laptop is the device that she has used last, and it is open. */
+async function person(email) {
+  const phone = await Device.signIn(email, PHONE);
+  await phone.close();
+  return { email, phone, laptop: await Device.signIn(email) };
+}
+
+/** Each uncertified post names members whose device is really away or a post above it, or asks its author to return, or has failed and offers a way on. */
+async function assertExplained(device) {
+  const { notices, outcomes } = await device.look();
+  const members = devices.filter(({ name }) => device.page.url().includes(name));
+  const away = members.filter(({ page, isRetired }) => !page && !isRetired).map(({ email }) => email);
+  for (const outcome of outcomes) {
+    const shown = `${device.email} reads "${outcome}" and "${notices}", while [${away}] are away`;
+    assert.doesNotMatch(shown, /agent:|user:/);
+    if (outcome.startsWith("Not certified")) {
+      assert.ok(members.some(({ isRetired }) => isRetired) && notices.includes(BEGIN_AGAIN), shown);
+      continue;
+    }
+    if (outcome.includes("an earlier post")) {
+      assert.notEqual(outcome, outcomes[0], shown);
+      continue;
+    }
+    const named = outcome.match(/\w+@example\.org/g) ?? [];
+    assert.ok(away.length > 0 && named.every((email) => away.includes(email)), shown);
+    assert.ok(
+      /needs you online/i.test(outcome) ? /you online again|another device/.test(notices) : named.length > 0,
+      shown,
+    );
+  }
+}
+
+/** Acts, and then waits until the invariant holds on every open page. */
+async function step(act) {
+  await act();
+  const open = devices.filter(({ page }) => page);
+  await until("every post to say what it waits for", () => Promise.all(open.map(assertExplained)));
+}
+
+before(async () => {
+  await machine.initStarter();
+  const server = machine.shell("node_modules/.bin/wrangler dev --ip 127.0.0.1 --port 0 --inspector-port 0");
+  const origin = await serving(server);
+  relay = Object.assign(await Relay.start(origin), { tripMs: 50 });
+  browser = await launch();
+  app = new StarterApp(browser, relay.url);
+  const headers = { cookie: "stand-in-user=observer@example.org" };
+  observer = await Endpoint.open({ url: `${origin}/conclave`, store: ":memory:", headers });
+});
+after(async () => {
+  await Promise.all([browser?.close(), observer?.close()]);
+  relay?.stop();
+  await machine.stop();
+});
+
+test("Monday: a new conversation goes to the laptop on which Ann writes, and not to the phone at which she has glanced", async () => {
+  [ben, cem, dan] = await Promise.all(["ben", "cem", "dan"].map((name) => person(`${name}@example.org`)));
+  ann = await person("ann@example.org");
+  await step(async () => {
+    await ann.phone.open();
+    await ann.phone.becomesFirst();
+    await ann.phone.close();
+    await ann.laptop.skipMinute();
+    await ann.laptop.writeTo(dan, "Back at my desk");
+    await ann.laptop.becomesFirst();
+  });
+  await step(() => ben.laptop.writeTo(ann, "Will you bid this week?"));
+  await ann.laptop.receives("Will you bid this week?");
+});
+
+test("Tuesday: a first post waits for Cem's laptop, he takes his phone, and Ben is offered a conversation there", async () => {
+  await cem.laptop.close();
+  await step(() => ben.laptop.writeTo(cem, "Are you in?"));
+  assert.ok(!(await ben.laptop.look()).notices.includes(BEGIN_AGAIN));
+  await ben.laptop.close();
+  await cem.phone.open();
+  await cem.phone.becomesFirst();
+  await step(async () => {
+    await ben.laptop.open();
+    await ben.laptop.page.getByText(/cem@.* another device.* cannot be withdrawn/).waitFor();
+  });
+  await ben.laptop.begin(BEGIN_AGAIN);
+  await step(() => ben.laptop.send("Trying your phone"));
+  await cem.phone.receives("Trying your phone");
+});
+
+test("Wednesday: among four, Ann is told that her bid needs her again, and closes her laptop all the same", async () => {
+  const group = [ann.laptop, ben.laptop, cem.phone, dan.laptop];
+  // The starter has no form for a group.
+  for (const device of group) {
+    await device.open(`/#conversation=group:${group.map(({ name }) => name)}`);
+    await device.page.locator(".conclave-post").first().waitFor({ state: "detached" });
+  }
+  await step(async () => {
+    await ben.laptop.send("Bids, please");
+    for (const { page } of group) await showsCertified(page, "Bids, please");
+  });
+  await ben.laptop.close();
+  await cem.phone.close();
+  await step(async () => {
+    await ann.laptop.send("Good morning");
+    await ann.laptop.send("I bid 500");
+    await ann.laptop.says("I bid 500", /needs you online/i);
+    await dan.laptop.says("Good morning", /ben@.*cem@|cem@.*ben@/);
+    await dan.laptop.says("I bid 500", /Waiting for/);
+  });
+  await step(() => ann.laptop.close());
+});
+
+test("Thursday: the others certify her greeting and a lower bid, and see that her bid waits for her", async () => {
+  const present = [ben.laptop, cem.phone, dan.laptop];
+  await step(async () => {
+    await Promise.all([ben.laptop.open(), cem.phone.open()]);
+    for (const device of present) {
+      await showsCertified(device.page, "Good morning");
+      await device.says("I bid 500", ann.email);
+    }
+  });
+  await step(async () => {
+    await cem.phone.send("I bid 400");
+    for (const { page } of present) await showsCertified(page, "I bid 400");
+  });
+});
+
+test("Friday: her phone sends her to the laptop, and there her bid is certified", async () => {
+  await step(async () => {
+    await ann.phone.open(dan.laptop.page.url());
+    await ann.phone.page.getByText("on another of your devices").waitFor();
+  });
+  await ann.phone.close();
+  await step(async () => {
+    await ann.laptop.open();
+    await showsCertified(ann.laptop.page, "I bid 500");
+  });
+});
+
+test("Saturday: Dan retires his lost laptop, and the post that waited for it fails and offers a way on", async () => {
+  await dan.laptop.close();
+  await ben.laptop.close();
+  await ben.phone.open();
+  await step(() => ben.phone.writeTo(dan, "Who has won?"));
+  await ben.phone.close();
+  await dan.phone.open();
+  dan.phone.page.once("dialog", (dialog) => dialog.accept());
+  await press(dan.phone.page, "Retire");
+  await dan.phone.page.getByText("Retired", { exact: true }).waitFor();
+  dan.laptop.isRetired = true;
+  await step(async () => {
+    await ben.phone.open();
+    await ben.phone.says("Who has won?", /^Not certified/);
+  });
+  await ben.phone.begin(BEGIN_AGAIN);
+  await step(() => ben.phone.send("Did Ann win?"));
+  await dan.phone.receives("Did Ann win?");
+});
+
+test("Sunday: every post of the week is certified, or its author is offered a way on", async () => {
+  const uncertified = [];
+  for (const { device, link, text } of posts) {
+    await step(async () => {
+      await device.open(link);
+      await device.says(text, /./);
+    });
+    if ((await device.look()).outcomes.length === 0) continue;
+    await device.page.getByRole("button", { name: BEGIN_AGAIN }).waitFor();
+    uncertified.push(text);
+  }
+  assert.deepEqual(uncertified, ["Are you in?", "Who has won?"]);
+  assert.deepEqual(app.errors, []);
+});
