@@ -66,7 +66,7 @@ test("a card keeps its post's other parts and its JSON, takes one reply, and kno
   await page.find(".conclave-last", 'Chairs\n5 francs, says agent:ben\n{"vat":8}');
   const { row, reply } = await page.whenOpen(5);
   assert.equal(page.cards[0].canReply, false);
-  assert.match((await page.find(".conclave-receipt")).getAttribute("aria-label"), /5 francs/);
+  assert.match((await page.find(".conclave-spoken")).getAttribute("data-text"), /5 francs/);
   assert.equal(row.from, ben.address);
   assert.deepEqual(page.texts(".conclave-bubble > .conclave-post-text"), ["Chairs", '{"vat":8}']);
   assert.deepEqual(page.texts(".conclave-card details [data-kind=data]"), ['{"price":5}']);
