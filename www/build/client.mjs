@@ -65,7 +65,7 @@ const fewChunks = {
 async function buildReact(site) {
   // React is CommonJS, so `export *` would find no names.
   const names = Object.keys(createRequire(import.meta.url)("react")).filter((name) =>
-    /^(use[A-Z]|create|memo$|Fragment$)/.test(name),
+    /^(use[A-Z]|create|memo$|Component|Fragment$)/.test(name),
   );
   const contents = `export { ${names} } from "react";
     export { jsx, jsxs } from "react/jsx-runtime";
