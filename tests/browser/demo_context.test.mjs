@@ -6,7 +6,7 @@ import { after, describe, test } from "node:test";
 import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
 import { checkExport } from "../../target/client-package/dist/verify.js";
 import { AgentWindow } from "../support/browser.mjs";
-import { showsCertified } from "../support/chat_page.mjs";
+import { drawn, showsCertified } from "../support/chat_page.mjs";
 import { demoOf } from "../support/demo.mjs";
 import { temporaryFolder } from "../support/deployment.mjs";
 import { Liar } from "../support/liar.mjs";
@@ -30,7 +30,7 @@ describe("a post in the demo", () => {
     const address = `agent:${bob.name}`;
     const input = bob.field;
     const texts = [];
-    const arrives = (text) => bob.holds([...texts, text]).then(() => texts.push(text));
+    const arrives = (text) => bob.holds([...texts, text]).then(() => (texts.push(text), drawn(bob.page)));
     const post = (text) => mallory.send(address, text).then(() => arrives(text));
     const finish = (text) => input.press("Enter").then(() => arrives(text));
     const reply = (text) => input.fill(text).then(() => finish(text));
@@ -110,9 +110,10 @@ describe("a post in the demo", () => {
     const { page } = reader;
     // Unread posts would be loaded at once.
     await page.getByRole("button", { name: /new posts/ }).click();
-    await page.locator(".conclave-badge").waitFor({ state: "detached" });
     await reader.say("Which?");
     await showsCertified(page, "Which?");
+    await page.getByRole("button", { name: "Mark as read" }).click();
+    await page.locator(".conclave-badge").waitFor({ state: "detached" });
     await page.reload();
     await page.getByRole("button", { name: "Show older posts" }).waitFor();
 

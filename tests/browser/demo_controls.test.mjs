@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { registerAgent } from "../support/agents.mjs";
 import { AgentWindow } from "../support/browser.mjs";
+import { drawn } from "../support/chat_page.mjs";
 import { demoOf } from "../support/demo.mjs";
 import { programsOf } from "../support/programs.mjs";
 import { controlQuota } from "../support/quota.mjs";
@@ -59,7 +60,10 @@ describe("the demo's controls", () => {
     const [alice, bob] = await pair();
     // Together, the posts are taller than the window.
     const texts = ["first", ...["second", "third"].map((text) => text + "\nand a line".repeat(15))];
-    for (const text of texts.slice(1)) await alice.say(text);
+    for (const text of texts.slice(1)) {
+      await drawn(bob.page);
+      await alice.say(text);
+    }
     await bob.holds(texts);
     await alice.holds(texts);
     const log = alice.page.getByRole("log");
@@ -97,7 +101,11 @@ describe("the demo's controls", () => {
     await alice.say("first");
     await alice.holds(["first"]);
     const texts = Array.from({ length: 50 }, (_, number) => `post ${number}`);
-    for (const text of texts) await writer.send(`agent:${alice.name}`, text);
+    for (const [index, text] of texts.entries()) {
+      await writer.send(`agent:${alice.name}`, text);
+      // A post that passes between two frames would stay unread.
+      if (index % 4 === 1) await alice.sees(text).then(() => drawn(alice.page));
+    }
     await alice.holds(["first", ...texts]);
     await alice.reload();
     await alice.holds(texts);

@@ -6,6 +6,7 @@ import path from "node:path";
 import { after, before, describe, test } from "node:test";
 import { assertAccessible } from "../support/accessibility.mjs";
 import { watch } from "../support/browser.mjs";
+import { drawn } from "../support/chat_page.mjs";
 import { holdCheck, releaseCheck } from "../support/held_check.mjs";
 import { makeProject, root } from "../support/project.mjs";
 import { controlQuota } from "../support/quota.mjs";
@@ -396,7 +397,7 @@ describe("the code that we show", () => {
     }
   });
 
-  test("the starter shows every post in both tabs of one agent, and goes on in either, also after a full storage", async () => {
+  test("the starter shows every post in both tabs of one agent, and goes on in either, also after a full storage", async (t) => {
     const context = await suite.browser.newContext();
     context.setDefaultTimeout(2 * SOON_MS);
     // This deployment serves the backend at `/` and the client at `/client/`.
@@ -449,5 +450,24 @@ describe("the code that we show", () => {
     await quota.free();
     await second.getByRole("listitem").filter({ hasText: "no room" }).filter({ hasText: "certified" }).waitFor();
     await shows(second, "no room");
+
+    await t.test("and it signs for no post that was never on the screen", async () => {
+      await second.evaluate(() => (document.body.hidden = true));
+      for (const text of ["a correction", "a filler"]) await send("starter", text + "\nand a line".repeat(60));
+      await second.locator("li.certified", { hasText: "a filler" }).waitFor({ state: "attached" });
+      await second.evaluate(() => ((document.body.hidden = false), scrollTo(0, document.body.scrollHeight)));
+      const crossingsOf = async (text) => {
+        await drawn(second);
+        await second.getByLabel("Message").fill(text);
+        await second.getByText("Send", { exact: true }).click();
+        await shows(second, text);
+        return second.locator("li", { hasText: text }).locator(".crossed").count();
+      };
+      assert.equal(await crossingsOf("too early"), 1);
+      await second.getByText("Scroll through the new posts").waitFor();
+      await second.setViewportSize({ width: 600, height: 6_000 });
+      await second.getByText("Scroll through the new posts").waitFor({ state: "hidden" });
+      assert.equal(await crossingsOf("well informed"), 0);
+    });
   });
 });

@@ -7,6 +7,7 @@ import { after, before, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { checkExport } from "../../target/client-package/dist/verify.js";
 import { launch, watch } from "../support/browser.mjs";
+import { send } from "../support/chat_page.mjs";
 import { root, tool } from "../support/project.mjs";
 import { finished, UserMachine } from "../support/release.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
@@ -27,8 +28,7 @@ const postOf = (page, text, status) =>
   page.locator(`.conclave-post[data-status="${status}"]`, { hasText: text }).waitFor();
 
 async function say(page, text, status = "certified") {
-  await page.getByRole("textbox", { name: "Message" }).fill(text);
-  await press(page, "Send");
+  await send(page, text);
   await postOf(page, text, status);
 }
 

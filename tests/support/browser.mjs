@@ -3,6 +3,7 @@
 /** @import { BrowserContext, Page, Request } from "playwright-core" */
 import fs from "node:fs";
 import { chromium } from "playwright-core";
+import { drawn } from "./chat_page.mjs";
 import { SOON_MS, until } from "./until.mjs";
 
 const FLAGS = [
@@ -180,6 +181,7 @@ export class AgentWindow {
    * @param {string} text
    */
   async say(text) {
+    await drawn(this.page);
     await this.field.fill(text);
     await this.sendButton.click();
   }

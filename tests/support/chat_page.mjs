@@ -11,6 +11,7 @@ export const press = (page, name) =>
 
 /** @param {Page} page @param {string} text */
 export async function send(page, text) {
+  await drawn(page);
   await page.getByRole("textbox", { name: "Message" }).fill(text);
   await press(page, "Send");
 }
@@ -27,4 +28,18 @@ export async function exportTo(page, file) {
   await press(page, "Export");
   const [download] = await Promise.all([page.waitForEvent("download"), press(page, "Save the file")]);
   await download.saveAs(file);
+}
+
+/**
+ * Waits until the browser has drawn the page, and has told the chat what is on the screen. Unlike a person, a test can answer before that.
+ * @param {Page} page
+ */
+export function drawn(page) {
+  return page.evaluate(async () => {
+    // A chat that has just appeared needs the second round.
+    for (let round = 0; round < 2; round++)
+      await new Promise((resolve) =>
+        new IntersectionObserver((_, one) => resolve(one.disconnect())).observe(document.body),
+      );
+  });
 }

@@ -9,7 +9,6 @@ import { postsNeeding } from "../../conversations/rules/needs_author.js";
 import type { Row } from "../../conversations/rules/types.js";
 import { useConnection, useReadable, useSession } from "../provider.js";
 import { useConversation } from "../use_conversations.js";
-import { useStableCallback } from "../use_stable_callback.js";
 import { useGuarded } from "./app_code.js";
 import { AutoDownloads } from "./auto_downloads.js";
 import { CardsProvider, type DataCard, type DescribeData } from "./cards.js";
@@ -122,7 +121,7 @@ function Conversation(props: ConversationProps): ReactNode {
   const connection = useConnection();
   const view = useConversation(address);
   const progress = useReadProgress(view);
-  const { scroller, isLoadingUnread } = progress;
+  const { scroller, isLoadingUnread, missed, goToMissed, dismissMissed, send } = progress;
   const gap = useLastingGap(view);
   // Behind an overdue post of hers, the next one will wait too. So she is told at once.
   const isOverdue = useIsOverdue(view.rows.find(({ author, status }) => author === own && status !== "certified"));
@@ -134,15 +133,15 @@ function Conversation(props: ConversationProps): ReactNode {
     isEndedByApp: isEnded,
     isLoadingUnread,
     postsNeedingYou,
+    missed,
   };
   const others = partiesOf(view.members.filter((one) => endpoint && !isOwn(one, endpoint)));
   const keepFocus = (): void => scroller?.focus();
-  // A loaded post counts as shown, so a notice must not load a page out of her sight.
+  // A buried post counts as shown once it is loaded, so a notice must not load a page out of her sight.
   const loadOlder = (): Promise<void> => view.loadOlder().then(() => scroller?.goTo(0));
   const exporting = useExport(view, show);
   const beginAgain = useBeginAgain(view.members, props.onSelect);
   const blocking = useTask(show);
-  const send = useStableCallback(view.send);
   const titleId = useId();
 
   const { words } = show;
@@ -192,7 +191,7 @@ function Conversation(props: ConversationProps): ReactNode {
       </AutoDownloads>
       <Notices
         notices={noticesOf(facts)}
-        actions={{ ...view, loadOlder, beginAgain }}
+        actions={{ ...view, loadOlder, beginAgain, goToMissed, dismissMissed }}
         onChoose={keepFocus}
         show={show}
       />

@@ -11,6 +11,7 @@ import { useLive } from "../use_live.js";
 import type { Presenter } from "./presenter.js";
 import { type Notice, type Warnings, warningsOf } from "./rules/notices.js";
 import { Alert, Button, useTask } from "./task.js";
+import type { ReadProgressState } from "./use_read_progress.js";
 
 const NO_WARNINGS: Warnings & LoadState = {
   isLoading: false,
@@ -75,7 +76,7 @@ function textOf(notice: Notice, show: Presenter): string {
   }
 }
 
-interface NoticeActions extends ConversationActions {
+interface NoticeActions extends ConversationActions, Pick<ReadProgressState, "goToMissed" | "dismissMissed"> {
   /** `undefined` if the chat cannot lead to a new conversation. */
   readonly beginAgain: ((signal: AbortSignal) => Promise<void>) | undefined;
 }
@@ -103,6 +104,10 @@ function choicesOf(notice: Notice, actions: NoticeActions, retry: () => void, { 
       return [[words.allow, actions.accept]];
     case "buried":
       return [[words.showBuried, actions.loadOlder]];
+    case "missed": {
+      const goTo: Choice = [words.showBuried, actions.goToMissed];
+      return notice.canDismiss ? [goTo, [words.markRead, actions.dismissMissed]] : [goTo];
+    }
     case "newer":
       return [[words.showNewest, () => actions.openAt()]];
     default:

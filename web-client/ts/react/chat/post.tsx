@@ -100,6 +100,8 @@ export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps)
     >
       <Avatar name={show.name(row.from)} />
       <div className="conclave-author">{row.mine ? words.you : <Names parties={[row.from]} show={show} />}</div>
+      {/* With this key, a replaced text is observed anew. */}
+      <span key={row.hash} className="conclave-sentinel" data-hash={row.hash} />
       <Display row={row} members={members} onGoTo={props.onGoTo} show={show} />
       {props.isChanged && <p className="conclave-alert">{words.changed}</p>}
       <details onToggle={({ currentTarget }) => setIsOpen(currentTarget.open)}>

@@ -1,76 +1,79 @@
 /**
  * A person at the end of a chat wants to follow new posts, and one further up must not be moved. This class does both for the element that
- * scrolls, and measures which posts she has reached. It never scrolls the page around the chat.
+ * scrolls. It never scrolls the page around the chat, and measures only in layout pixels, which no `transform` changes.
+ *
+ * It does its own scroll anchoring. Safari has none before version 27, and no browser anchors at the very top, where older posts are added.
  */
 
 /** A reader this close to the end follows new posts. */
 const END_PIXELS = 40;
-/** A browser scrolls by whole pixels. */
-const ROUNDING_PIXELS = 4;
+/** A browser rounds sizes, but not the scroll position. */
+const ROUNDING_PIXELS = 1;
 /** Screen readers are told of no post for this long after a whole page was added. */
 const QUIET_MS = 1_000;
 /** The posts and their outer blocks. To measure an inner one, the browser would have to lay it out. */
 const ANCHORS = ".conclave-bubble, .conclave-bubble > .conclave-block, .conclave-bubble > * > .conclave-block";
 
+/** An element on the screen, with the offset and the size that it had in the content. */
+interface Anchor {
+  readonly kind: "anchor";
+  readonly element: HTMLElement;
+  readonly offset: number;
+  readonly width: number;
+  readonly height: number;
+}
+
+/** What stays on the screen when a size changes. A `stop` follows the end until its element is at the upper edge. */
+type Place = { readonly kind: "end" } | { readonly kind: "stop"; readonly element: HTMLElement } | Anchor;
+
 export class Scroller {
   readonly #element: HTMLElement;
-  #isFollowing = true;
-  #lastTop = 0;
+  #place: Place = { kind: "end" };
+  /** The scroll position that belongs to `#place`. Any other is the person's doing. */
+  #last = { top: 0, isAtEnd: true };
   #quietUntil = 0;
   #firstPost: Element | null = null;
-  /** What is at the upper edge, and where it was in the content. Older posts move it, and so does a block that gets its real height. */
-  #anchor: { readonly element: Element; readonly offset: number } | undefined;
 
   constructor(element: HTMLElement) {
     this.#element = element;
   }
 
-  get isFollowing(): boolean {
-    return this.#isFollowing;
+  /** Forces no layout, so a render may ask. */
+  get isAtEnd(): boolean {
+    return this.#last.isAtEnd;
   }
 
-  /** It is not if the tab is in the background, if a phone shows the list in its place, or if it lies outside the window. */
-  get isOnScreen(): boolean {
-    if (this.#element.ownerDocument.hidden) return false;
-    const { top, bottom, left, right, height } = this.#element.getBoundingClientRect();
-    const isInWindow = top < innerHeight && bottom > 0 && left < innerWidth && right > 0;
-    return height > 0 && isInWindow;
-  }
-
-  /** How many posts end above the lower edge of what the window shows. */
-  get reached(): number {
-    const posts = [...this.#element.querySelectorAll(".conclave-bubble")];
-    const edge = Math.min(this.#element.getBoundingClientRect().bottom, innerHeight) + ROUNDING_PIXELS;
-    return posts.findLastIndex((post) => post.getBoundingClientRect().bottom <= edge) + 1;
-  }
-
-  /** Keeps the place when the chat or its content has another size. Calls `onMove` when another part of it may be visible. */
-  watch(onMove: () => void): () => void {
-    const element = this.#element;
-    const stopping = new AbortController();
-    const options = { signal: stopping.signal, passive: true, capture: true };
-    const onResize = (): void => (this.keepPlace(), onMove());
-    const onScroll = (): void => (this.#onScroll(), this.#holdAnchor(), onMove());
-    // The page around the chat can scroll too. An event inside a shadow root does not reach the document.
-    for (const target of [element, element.ownerDocument]) target.addEventListener("scroll", onScroll, options);
-    element.ownerDocument.addEventListener("visibilitychange", onResize, options);
+  /** Keeps the place whenever the chat or its content has another size. Returns the function that ends this. */
+  watch(): (() => void) | undefined {
     // The DOM of a test runner may have no observers.
-    if (typeof ResizeObserver === "undefined") return () => stopping.abort();
-    const sizes = new ResizeObserver(onResize);
+    if (typeof ResizeObserver === "undefined") return undefined;
+    const element = this.#element;
+    const onScroll = (): void => this.#takeScroll();
+    element.addEventListener("scroll", onScroll);
+    const sizes = new ResizeObserver(() => this.keepPlace());
     for (const box of [element, ...element.children]) sizes.observe(box);
-    const places = new IntersectionObserver(onMove, { threshold: [0, 1] });
-    places.observe(element);
     return () => {
-      stopping.abort();
+      element.removeEventListener("scroll", onScroll);
       sizes.disconnect();
-      places.disconnect();
     };
   }
 
   /** Scrolls to the end, and stays there as posts arrive. */
   follow(): void {
-    this.#isFollowing = true;
-    this.keepPlace();
+    this.#place = { kind: "end" };
+    this.#restore();
+  }
+
+  /** Follows new posts only while `element` stays on the screen. A reader further up is left there. */
+  stopAt(element: HTMLElement): void {
+    this.#takeScroll();
+    if (this.#place.kind !== "anchor") this.#place = { kind: "stop", element };
+    this.#restore();
+  }
+
+  /** Ends `stopAt`, and leaves the reader where she is. */
+  clearStop(): void {
+    if (this.#place.kind === "stop") this.#place = this.#findPlace();
   }
 
   /** Takes the keyboard's focus from a button that is about to go. */
@@ -81,65 +84,105 @@ export class Scroller {
   /** Call this after the content or its size has changed. */
   keepPlace(): void {
     const element = this.#element;
-    // `watch` reports when the tab is shown again.
-    if (element.ownerDocument.hidden) return;
-    // The person may have scrolled, and its event may still be on its way.
-    this.#onScroll();
     const first = element.querySelector(".conclave-bubble");
     if (first !== null && first !== this.#firstPost) this.#quietUntil = performance.now() + QUIET_MS;
     this.#firstPost = first;
     element.setAttribute("aria-live", performance.now() < this.#quietUntil ? "off" : "polite");
-    if (this.#isFollowing) element.scrollTop = element.scrollHeight;
-    this.#holdAnchor();
+    // The person may have scrolled, and its event may still be on its way.
+    this.#takeScroll();
+    this.#restore();
   }
 
-  /** Scrolls as far as the anchor has moved, and chooses the next one. */
-  #holdAnchor(): void {
-    const element = this.#element;
-    const anchor = this.#isFollowing ? undefined : this.#anchor;
-    const moved = anchor?.element.isConnected ? Math.round(this.#offsetOf(anchor.element) - anchor.offset) : 0;
-    if (moved !== 0) element.scrollTop += moved;
-    const candidates = this.#isFollowing ? [] : [...element.querySelectorAll(ANCHORS)];
-    const { top } = element.getBoundingClientRect();
-    const next = candidates.findLast((one) => one.getBoundingClientRect().top <= top) ?? this.#firstPost;
-    this.#anchor = next === null ? undefined : { element: next, offset: this.#offsetOf(next) };
-    this.#lastTop = element.scrollTop;
-  }
-
-  /** Scrolls as little as shows `target`, or its start if it is too tall. */
-  reveal(target: Element): void {
-    const element = this.#element;
+  /** Shows `target`, or its start if it is too tall. `block` means the same as in `scrollIntoView`. */
+  reveal(target: HTMLElement, block: "nearest" | "start" = "nearest"): void {
+    if (!this.#hasLayout) return;
+    const { scrollTop, clientHeight } = this.#element;
     const top = this.#offsetOf(target);
-    const lowest = top + target.getBoundingClientRect().height - element.clientHeight;
-    element.scrollTop = Math.min(Math.max(element.scrollTop, lowest), top);
-    this.#isFollowing = this.#isAtEnd;
-    this.#lastTop = element.scrollTop;
+    const lowest = top + target.offsetHeight - clientHeight;
+    this.#scrollTo(block === "start" ? top : Math.min(Math.max(scrollTop, lowest), top));
+    this.#place = this.#findPlace();
   }
 
   /** Shows the post with this index, and gives it the keyboard's focus. */
-  goTo(index: number): void {
-    const post = this.#element.querySelectorAll(".conclave-post")[index];
+  goTo(index: number, block?: "nearest" | "start"): void {
+    const post = this.#element.querySelectorAll<HTMLElement>(".conclave-post")[index];
     if (post === undefined) return;
-    // Otherwise a page that has just been added would move the reader afterwards.
-    this.keepPlace();
     post.querySelector<HTMLElement>(".conclave-receipt")?.focus({ preventScroll: true });
-    this.reveal(post);
+    this.reveal(post, block);
   }
 
-  #onScroll(): void {
+  /** Under `display: none`, every size and position reads as 0. */
+  get #hasLayout(): boolean {
+    return this.#element.clientHeight > 0;
+  }
+
+  get #topMax(): number {
+    return this.#element.scrollHeight - this.#element.clientHeight;
+  }
+
+  /** Chooses another place if the person has scrolled. */
+  #takeScroll(): void {
+    if (!this.#hasLayout) return;
     const { scrollTop } = this.#element;
+    // The browser itself scrolls up when the content becomes too short.
+    const moved = scrollTop - Math.min(this.#last.top, this.#topMax);
+    if (Math.abs(moved) <= ROUNDING_PIXELS) return;
+    const place = this.#place;
+    this.#scrollTo(scrollTop + (place.kind === "anchor" ? this.#shiftOf(place) : 0));
     // Only a move upwards ends following. The end also moves away when the list grows.
-    if (this.#isAtEnd) this.#isFollowing = true;
-    else if (scrollTop < this.#lastTop) this.#isFollowing = false;
-    this.#lastTop = scrollTop;
+    if (place.kind !== "end" || moved < 0) this.#place = this.#findPlace();
   }
 
-  get #isAtEnd(): boolean {
-    const { scrollTop, scrollHeight, clientHeight } = this.#element;
-    return scrollHeight - clientHeight - scrollTop <= END_PIXELS;
+  #restore(): void {
+    if (!this.#hasLayout) return;
+    const place = this.#place;
+    if (place.kind === "anchor") {
+      this.#scrollTo(this.#last.top + this.#shiftOf(place));
+      // With another anchor at each step, dragging the window's edge would move her from post to post.
+      this.#place = place.element.isConnected && !this.isAtEnd ? this.#anchorAt(place.element) : this.#findPlace();
+    } else this.#scrollTo(place.kind === "stop" ? this.#offsetOf(place.element) : this.#element.scrollHeight);
   }
 
-  #offsetOf(target: Element): number {
-    return target.getBoundingClientRect().top - this.#element.getBoundingClientRect().top + this.#element.scrollTop;
+  #scrollTo(top: number): void {
+    const element = this.#element;
+    // Even a scroll to the same position would end the momentum of a swipe.
+    if (top !== element.scrollTop) element.scrollTo({ top, behavior: "instant" });
+    this.#last = { top: element.scrollTop, isAtEnd: this.#topMax - element.scrollTop <= END_PIXELS };
+  }
+
+  /** How far an anchor has moved in the content. */
+  #shiftOf({ element, offset, width, height }: Anchor): number {
+    if (!element.isConnected) return 0;
+    // If she is inside a long text whose lines break anew, the same share of it stays above the edge.
+    const above = element.offsetWidth === width ? 0 : Math.max(this.#last.top - offset, 0);
+    return this.#offsetOf(element) - offset + (above && above * (element.offsetHeight / height - 1));
+  }
+
+  /** The anchor is the first element that begins on the screen, or else the one that fills it. A binary search finds it. */
+  #findPlace(): Place {
+    if (this.isAtEnd || !this.#hasLayout) return { kind: "end" };
+    const { scrollTop, clientHeight } = this.#element;
+    const candidates = this.#element.querySelectorAll<HTMLElement>(ANCHORS);
+    const beginsAbove = (index: number, edge: number): boolean =>
+      index < candidates.length && this.#offsetOf(candidates.item(index)) < edge;
+    let low = 0;
+    for (let high = candidates.length; low < high; ) {
+      const middle = Math.floor((low + high) / 2);
+      if (beginsAbove(middle, scrollTop)) low = middle + 1;
+      else high = middle;
+    }
+    const element = candidates[low === 0 || beginsAbove(low, scrollTop + clientHeight) ? low : low - 1];
+    return element === undefined ? { kind: "end" } : this.#anchorAt(element);
+  }
+
+  #anchorAt(element: HTMLElement): Anchor {
+    const { offsetWidth: width, offsetHeight: height } = element;
+    return { kind: "anchor", element, offset: this.#offsetOf(element), width, height };
+  }
+
+  /** The scrolling element is positioned, so it is the `offsetParent` of its content. */
+  #offsetOf(target: HTMLElement): number {
+    const parent = target.offsetParent as HTMLElement | null;
+    return target.offsetTop + (parent === null || parent === this.#element ? 0 : this.#offsetOf(parent));
   }
 }

@@ -153,7 +153,7 @@ const FRAME = `
 }
 .conclave-notice > p { flex: 1 12rem; overflow: hidden; }
 .conclave-notice:is([data-kind="error"], [data-kind="changedKey"], [data-kind="changedAbove"]) { --_tone: var(--_danger); }
-.conclave-notice:is([data-kind="ended"], [data-kind="elsewhere"], [data-kind="opening"], [data-kind="buried"], [data-kind="belowGap"], [data-kind="awaited"]) { --_tone: var(--_quiet); }
+.conclave-notice:is([data-kind="ended"], [data-kind="elsewhere"], [data-kind="opening"], [data-kind="buried"], [data-kind="missed"], [data-kind="belowGap"], [data-kind="awaited"]) { --_tone: var(--_quiet); }
 `;
 
 const POSTS = `
@@ -180,6 +180,8 @@ const POSTS = `
   border: 1px solid transparent; border-radius: calc(2.25 * var(--_radius)); border-start-start-radius: calc(0.6 * var(--_radius));
   background: color-mix(in srgb, var(--_text) 8%, var(--_background));
 }
+/* A point in the last line of the bubble. The post counts as seen when this is on the screen. */
+.conclave-post > .conclave-sentinel { grid-row: 2; place-self: end center; width: 1px; height: 1px; margin-bottom: 1.25rem; pointer-events: none; }
 /* Without the clipping, stacked combining marks would paint over the rest of the page. */
 .conclave-post-text, .conclave-quote > div { overflow: hidden; white-space: pre-wrap; }
 .conclave-block { content-visibility: auto; contain-intrinsic-size: auto 32rem auto 24rem; }

@@ -73,6 +73,14 @@ export function Timeline({ own, view, isFinal, progress, renderDetails, renderAf
     event.preventDefault();
     scroller?.goTo(at + step);
   }
+  // The browser would animate this jump, and each post that flew by would count as seen.
+  function onEndKey(event: KeyboardEvent): void {
+    const isEnd = event.key === "End" || (event.key === "ArrowDown" && event.metaKey);
+    const isInField = (event.target as Element).matches("input, select, :read-write");
+    if (!isEnd || isInField || event.shiftKey || event.defaultPrevented) return;
+    event.preventDefault();
+    scroller?.follow();
+  }
   // The pressed button may go.
   const andFocus = (act: () => void) => () => (scroller?.focus(), act());
 
@@ -83,6 +91,7 @@ export function Timeline({ own, view, isFinal, progress, renderDetails, renderAf
         className="conclave-scroller"
         role="log"
         tabIndex={0}
+        onKeyDown={onEndKey}
         aria-busy={isLoading || progress.isLoadingUnread}
         aria-label={words.posts}
         aria-description={words.postsKeys}

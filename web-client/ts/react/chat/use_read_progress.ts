@@ -1,10 +1,12 @@
-/** Joins a chat's scrolling element to the rule of what its reader has seen: it measures which rows she has reached, and marks them as read. */
+/** Joins a chat's scrolling element to the rule of what its reader has seen: it observes the unread rows, and marks the seen ones as read. */
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "react";
 import type { ConversationSnapshot, Row } from "../../conversations/rules/types.js";
 import type { ConversationActions } from "../../conversations/types.js";
 import { useEndpoint } from "../provider.js";
 import { useStableCallback } from "../use_stable_callback.js";
-import { ReadProgress } from "./rules/read_progress.js";
+import type { ChatFacts } from "./rules/notices.js";
+import { ReadProgress, type Sighting } from "./rules/read_progress.js";
+import { ScreenObserver } from "./screen_observer.js";
 import { Scroller } from "./scroller.js";
 
 /** Another member chooses how many unread posts there are. */
@@ -20,6 +22,11 @@ export interface ReadProgressState {
   readonly getSeen: () => readonly Row[] | undefined;
   /** How many posts of others lie below what the person has seen. */
   readonly unseen: number;
+  readonly missed: ChatFacts["missed"];
+  readonly goToMissed: () => Promise<void>;
+  readonly dismissMissed: () => Promise<void>;
+  /** The view's `send`. While the store is checked no row looks unread, so this checks again what `getSeen` has returned. */
+  readonly send: ConversationActions["send"];
   readonly firstNew: string | undefined;
   /** Call this when the person has sent a post. */
   readonly onAnswer: () => void;
@@ -36,50 +43,90 @@ function useUnreadPages(view: ConversationSnapshot & ConversationActions): boole
   return isDue;
 }
 
+/** Reports whether the chat is on the screen, and which of these rows are. Both functions must be stable. */
+function useScreen(
+  element: HTMLElement | null,
+  rows: readonly Row[],
+  onShown: (sightings: readonly Sighting[]) => void,
+  onHidden: () => void,
+): void {
+  const observer = useRef<ScreenObserver | undefined>(undefined);
+  useLayoutEffect(() => {
+    // The DOM of a test runner may have no observers.
+    if (element === null || typeof IntersectionObserver === "undefined") return undefined;
+    const started = (observer.current = new ScreenObserver(element, { onShown, onHidden }));
+    return () => started.stop();
+  }, [element, onShown, onHidden]);
+  useLayoutEffect(() => observer.current?.observe(new Set(rows.map(({ hash }) => hash))));
+}
+
+/** Keeps the reader's place. While `opensAt` names a row, the line "New" above it stays on the screen. */
+function useScroller(element: HTMLElement | null, rowCount: number, opensAt: string | undefined): Scroller | undefined {
+  const scroller = useMemo(() => (element === null ? undefined : new Scroller(element)), [element]);
+  useLayoutEffect(() => scroller?.watch(), [scroller]);
+  // This forces a layout, so a signature does not run it. If a row changes its size, `watch` notices that.
+  useLayoutEffect(() => {
+    const line = opensAt !== undefined && element?.querySelector<HTMLElement>(".conclave-first-new");
+    if (line) scroller?.stopAt(line);
+    else scroller?.clearStop();
+    if (rowCount > 0) scroller?.keepPlace();
+  }, [element, scroller, rowCount, opensAt]);
+  return scroller;
+}
+
 export function useReadProgress(view: ConversationSnapshot & ConversationActions): ReadProgressState {
   const { rows, unread, markRead } = view;
   const isLoadingUnread = useUnreadPages(view);
   const [element, ref] = useState<HTMLElement | null>(null);
-  const scroller = useMemo(() => (element === null ? undefined : new Scroller(element)), [element]);
   const [progress, setProgress] = useState(new ReadProgress());
-  const revealed = useRef<string | undefined>(undefined);
+  // Her first key can come before React has rendered a change.
+  const latest = useRef(progress);
+  const update = useStableCallback((next: ReadProgress) => setProgress((latest.current = next)));
 
-  const look = useStableCallback(() => {
-    if (isLoadingUnread || !scroller?.isOnScreen) return setProgress(progress.hide());
-    if (progress.isUpToDate(rows)) return;
-    // The line "New" decides where the chat scrolls, and only then is it known what she sees.
-    const shown = progress.show(rows);
-    setProgress(shown === progress ? progress.see(rows, scroller.reached) : shown);
-  });
-  useLayoutEffect(() => scroller?.watch(look), [scroller, look]);
+  const scroller = useScroller(element, rows.length, progress.opensAt(rows));
+  const onShown = useStableCallback((sightings: readonly Sighting[]) => update(latest.current.see(rows, sightings)));
+  const onHidden = useStableCallback(() => update(latest.current.hide()));
+  const unseen = progress.unseenOf(rows);
+  // The pages that load only flash by.
+  useScreen(element, isLoadingUnread ? [] : unseen, onShown, onHidden);
   useLayoutEffect(() => {
-    const hasLineMoved = revealed.current !== progress.firstNew;
-    // Measuring forces a layout. If a row that she has seen changes its size, `watch` notices that.
-    if (scroller === undefined || (!hasLineMoved && progress.isUpToDate(rows))) return;
-    scroller.keepPlace();
-    const line = hasLineMoved && element?.querySelector(".conclave-first-new");
-    revealed.current = progress.firstNew;
-    if (line && scroller.isFollowing) scroller.reveal(line);
-    look();
-  }, [element, scroller, look, rows, progress, isLoadingUnread]);
+    if (isLoadingUnread) update(latest.current.reopen());
+  }, [isLoadingUnread, update]);
 
-  const seen = useMemo(() => progress.seenOf(rows), [progress, rows]);
+  // Unread posts may also lie only above the loaded rows.
+  const isRestAbove = unread > 0 && !progress.isAway && !rows.some(({ isUnread }) => isUnread);
+  const seen = useMemo(() => (isRestAbove ? rows : progress.seenOf(rows)), [isRestAbove, progress, rows]);
   const log = useEndpoint()?.log;
-  // Unread posts may also lie above the loaded rows.
-  const isDue = seen.some(({ isUnread }) => isUnread) || (unread > 0 && seen.length === rows.length);
+  const isDue = seen.some(({ isUnread }) => isUnread) || isRestAbove;
   useEffect(() => {
     // After a failure the rows stay unread, which the list shows.
-    if (isDue && !isLoadingUnread && log && scroller?.isOnScreen)
-      markRead(seen).catch(log.onFailure("marking posts as read"));
-  }, [isDue, isLoadingUnread, log, markRead, scroller, seen]);
+    if (isDue && !isLoadingUnread && log) markRead(seen).catch(log.onFailure("marking posts as read"));
+  }, [isDue, isLoadingUnread, log, markRead, seen]);
 
-  const isLoading = view.isLoading || isLoadingUnread;
-  const getSeen = useStableCallback(() => (isLoading ? undefined : seen));
+  const getSeen = useStableCallback(() =>
+    view.isLoading || isLoadingUnread ? undefined : latest.current.shownOf(rows),
+  );
+  const send: ConversationActions["send"] = useStableCallback((content, options) =>
+    view.send(content, { ...options, shown: latest.current.shownOf(rows, options?.shown) }),
+  );
   const onAnswer = useStableCallback(() => {
-    setProgress(progress.answer());
+    update(latest.current.answer());
     scroller?.follow();
   });
-  // At the end, only the page around the chat hides posts, and no button of ours would show them.
-  const unseen = scroller?.isFollowing ? 0 : progress.unseenIn(rows);
-  return { ref, scroller, isLoadingUnread, getSeen, unseen, firstNew: progress.firstNew, onAnswer };
+  const [firstMissed] = progress.missedOf(rows);
+  const dismissible = progress.dismissibleOf(rows);
+  return {
+    ref,
+    scroller,
+    isLoadingUnread,
+    getSeen,
+    // At the end, only the page around the chat hides posts, and no button of ours would show them.
+    unseen: scroller?.isAtEnd ? 0 : progress.countBelow(rows),
+    missed: firstMissed && { canDismiss: dismissible.length > 0 },
+    goToMissed: async () => firstMissed && scroller?.goTo(rows.indexOf(firstMissed), "start"),
+    dismissMissed: () => markRead(dismissible),
+    send,
+    firstNew: progress.firstNewOf(rows),
+    onAnswer,
+  };
 }

@@ -243,7 +243,11 @@ export interface ChatWords {
   readonly changedAbove: string;
   /** Older pages have posts that she was never shown, and the chat does not load them by itself. */
   readonly buried: string;
-  /** The button that loads one such page, and scrolls to it. */
+  /** Warns that she has passed unread posts which were never on her screen. */
+  readonly missed: string;
+  /** The button that gives up reading those. */
+  readonly markRead: string;
+  /** The button that scrolls to `buried` or `missed` posts. */
   readonly showBuried: string;
   /** Warns before she writes below a `gap`. */
   readonly belowGap: string;
@@ -436,6 +440,8 @@ export const CHAT_WORDS: ChatWords = {
   changedAbove:
     "Posts above have changed since they were shown. Read them again. Your next post will carry a warning, because it may answer the earlier ones.",
   buried: "There are older posts that you have not seen. If you write now, your post will say so.",
+  missed: "You have not seen some posts above. If you write now, your post will say so.",
+  markRead: "Mark as read",
   showBuried: "Go to them",
   belowGap: "Some posts above are not shown yet. If you write now, your post will say that you had not seen them all.",
 };

@@ -46,6 +46,8 @@ export interface ChatFacts {
   readonly isLoadingUnread: boolean;
   /** How many posts need this device online again. It is 0 until one of its posts is overdue. */
   readonly postsNeedingYou: number;
+  /** Is set if she has passed unread rows without seeing them. */
+  readonly missed: { readonly canDismiss: boolean } | undefined;
 }
 
 /** Each `kind` but `error` is also the key of the notice's words. */
@@ -68,6 +70,7 @@ export type Notice =
         | "offline"
         | "paused";
     }
+  | { readonly kind: "missed"; readonly canDismiss: boolean }
   | { readonly kind: "invitation"; readonly from: Party; readonly preview: string | undefined }
   | { readonly kind: "newDevice"; readonly from: Party; readonly device: AgentAddress }
   | {
@@ -158,7 +161,8 @@ function markWarnings(facts: ChatFacts): Notice[] {
   const { changedRows, gap } = facts.view;
   if (changedRows.length > 0) return [{ kind: "changedAbove" }];
   if (gap === "unread" || gap === "buried") return [{ kind: "buried" }];
-  return gap === undefined ? [] : [{ kind: "belowGap" }];
+  const missed: Notice[] = facts.missed ? [{ kind: "missed", ...facts.missed }] : [];
+  return gap === undefined ? missed : [{ kind: "belowGap" }, ...missed];
 }
 
 /** Returns the notices of a chat, the most urgent first. */

@@ -1,69 +1,123 @@
 /**
- * A post says which rows its author has seen, and a row that she has not seen must stay unread. So a chat counts a row as seen only when
- * its end has been on the screen, or lies above one that has. This file keeps that count, and places the line "New". Does no I/O.
+ * A post says which rows its author has seen, and a jump to the end can pass a correction. So an unread row stays *unseen* until its own
+ * last line has been on the screen. This file keeps track of that, says what her post may name, and places the line "New". Does no I/O.
  */
 import type { Row } from "../../../conversations/rules/types.js";
 
+/** Whether the last line of the post with this hash is on the screen. */
+export interface Sighting {
+  readonly hash: string;
+  readonly isOnScreen: boolean;
+}
+
+/**
+ * - `away`: the chat is not on the screen.
+ * - `returning`: it is, and has had no unread row since.
+ * - `reading`: it has had one, or she has written. The line "New" no longer moves.
+ */
+type Phase = "away" | "returning" | "reading";
+
 /** How far a person has read one conversation. Each change returns a new value, and otherwise the same one. */
 export class ReadProgress {
-  /** The hash that each row had when she saw it last, by its key. */
-  readonly #seen: ReadonlyMap<string, string>;
-  /** `returning` lasts until the person sees her first unread row, or writes. */
-  readonly #phase: "returning" | "reading";
-  /** The key of the row below the line "New". */
-  readonly firstNew: string | undefined;
+  /** Whether a post has ever been on the screen, by its hash. A new post has no entry until the browser has drawn it. */
+  readonly #wasOnScreen: ReadonlyMap<string, boolean>;
+  readonly #phase: Phase;
+  readonly #firstNew: string | undefined;
 
-  constructor(
-    seen: ReadonlyMap<string, string> = new Map(),
-    phase: "returning" | "reading" = "returning",
-    firstNew?: string,
-  ) {
-    this.#seen = seen;
+  constructor(wasOnScreen: ReadonlyMap<string, boolean> = new Map(), phase: Phase = "away", firstNew?: string) {
+    this.#wasOnScreen = wasOnScreen;
     this.#phase = phase;
-    this.firstNew = firstNew;
+    this.#firstNew = firstNew;
   }
 
+  get isAway(): boolean {
+    return this.#phase === "away";
+  }
+
+  /** The rows that she has written, or has seen in this chat. */
   seenOf(rows: readonly Row[]): Row[] {
-    return rows.filter((row) => this.#isSeen(row));
+    return rows.filter(({ mine, hash }) => mine || this.#wasOnScreen.get(hash));
   }
 
-  /** Whether neither `show` nor `see` would change anything, so that the screen need not be measured. */
-  isUpToDate(rows: readonly Row[]): boolean {
-    return this.show(rows) === this && rows.every((row) => this.#isSeen(row));
+  /** A row that she has read during an earlier visit, or in another tab, is not among these. */
+  unseenOf(rows: readonly Row[]): Row[] {
+    return rows.filter((row) => this.#isUnseen(row));
   }
 
-  /** How many posts of others the person has not reached. */
-  unseenIn(rows: readonly Row[]): number {
-    return rows.filter((row) => !row.mine && !this.#isSeen(row)).length;
+  /** The `candidates` that her post may name. They end before the first unseen row, because a named post stands for all above it. */
+  shownOf(rows: readonly Row[], candidates = rows): readonly Row[] {
+    const unseen = new Set(this.unseenOf(rows).map(({ hash }) => hash));
+    const end = candidates.findIndex(({ hash }) => unseen.has(hash));
+    return end === -1 ? candidates : candidates.slice(0, end);
   }
 
-  /** The chat is on the screen. If the person returns to unread rows, the line moves to the first. */
-  show(rows: readonly Row[]): ReadProgress {
-    const first = this.#phase === "returning" ? rows.find(({ isUnread }) => isUnread) : undefined;
-    return first === undefined ? this : new ReadProgress(this.#seen, "reading", first.key);
+  /** The unseen rows above a seen one: she has jumped past them, or they were filled in above the screen. */
+  missedOf(rows: readonly Row[]): Row[] {
+    return this.#offScreenOf(rows.slice(0, this.#countReached(rows)));
   }
 
-  /** The first `count` rows end above the lower edge of the screen. */
-  see(rows: readonly Row[], count: number): ReadProgress {
-    const reached = rows.slice(0, count);
-    if (reached.every((row) => this.#isSeen(row))) return this;
-    const keys = new Set(rows.map(({ key }) => key));
-    const seen = new Map([...this.#seen].filter(([key]) => keys.has(key)));
-    for (const { key, hash } of reached) seen.set(key, hash);
-    return new ReadProgress(seen, this.#phase, this.firstNew);
+  /** How many unseen rows lie below all that she has seen. */
+  countBelow(rows: readonly Row[]): number {
+    return this.#offScreenOf(rows.slice(this.#countReached(rows))).length;
+  }
+
+  /** The missed rows that she may mark as read without seeing them. A certified post of hers says already that she had not seen them. */
+  dismissibleOf(rows: readonly Row[]): Row[] {
+    return this.#offScreenOf(
+      rows.slice(0, rows.findLastIndex(({ mine, status }) => mine && status === "certified") + 1),
+    );
+  }
+
+  /** The key of the row at which the chat must stand when she returns. A row that she has jumped past does not pull her back. */
+  opensAt(rows: readonly Row[]): string | undefined {
+    if (this.#phase === "reading") return undefined;
+    const missed = new Set(this.missedOf(rows));
+    return this.unseenOf(rows).find((row) => !missed.has(row))?.key;
+  }
+
+  /** The key of the row below the line "New". */
+  firstNewOf(rows: readonly Row[]): string | undefined {
+    return this.opensAt(rows) ?? this.#firstNew;
+  }
+
+  /** The chat is on the screen, with these rows. */
+  see(rows: readonly Row[], sightings: readonly Sighting[]): ReadProgress {
+    if (sightings.length === 0) return this.isAway ? this.#inPhase("returning") : this;
+    const hashes = new Set(rows.map(({ hash }) => hash));
+    const wasOnScreen = new Map([...this.#wasOnScreen].filter(([hash]) => hashes.has(hash)));
+    for (const { hash, isOnScreen } of sightings) if (!wasOnScreen.get(hash)) wasOnScreen.set(hash, isOnScreen);
+    return new ReadProgress(wasOnScreen, "reading", this.firstNewOf(rows));
   }
 
   /** The chat has left the screen. */
   hide(): ReadProgress {
-    return this.#phase === "returning" ? this : new ReadProgress(this.#seen, "returning", this.firstNew);
+    return this.#inPhase("away");
   }
 
-  /** The person has sent a post, so nothing above it is new to her. */
+  /** Older unread rows are being loaded, so the line must move to those. */
+  reopen(): ReadProgress {
+    return this.isAway ? this : this.#inPhase("returning");
+  }
+
+  /** The person has sent a post, which removes the line. */
   answer(): ReadProgress {
-    return new ReadProgress(this.#seen, "reading");
+    return new ReadProgress(this.#wasOnScreen, this.isAway ? "away" : "reading");
   }
 
-  #isSeen({ key, hash }: Row): boolean {
-    return this.#seen.get(key) === hash;
+  #inPhase(phase: Phase): ReadProgress {
+    return phase === this.#phase ? this : new ReadProgress(this.#wasOnScreen, phase, this.#firstNew);
+  }
+
+  #isUnseen({ isUnread, hash }: Row): boolean {
+    return isUnread && !this.#wasOnScreen.get(hash);
+  }
+
+  /** Leaves out a row that is not drawn yet. Otherwise a warning would flash for each new post. */
+  #offScreenOf(rows: readonly Row[]): Row[] {
+    return this.unseenOf(rows).filter(({ hash }) => this.#wasOnScreen.has(hash));
+  }
+
+  #countReached(rows: readonly Row[]): number {
+    return rows.findLastIndex((row) => !this.#isUnseen(row)) + 1;
   }
 }

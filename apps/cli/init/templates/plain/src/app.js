@@ -3,6 +3,7 @@
 import { Endpoint, textBlocks } from "@conclave/client";
 import { conversation } from "@conclave/client/app";
 import { postItem, warningOf } from "./post.js";
+import { SeenRows } from "./seen.js";
 
 const { name, to } = Object.fromEntries(new URLSearchParams(location.search));
 const element = (id) => document.getElementById(id);
@@ -61,19 +62,22 @@ function chat(endpoint) {
 
   // The view has the stored posts and the new ones, in every tab.
   const talk = conversation(endpoint, `agent:${to}`);
-  // Nobody reads a hidden tab.
-  const markRead = () => document.hidden || talk.markRead().catch(showPassing);
-  document.onvisibilitychange = markRead;
-  talk.subscribe((snapshot) => {
+  const seen = new SeenRows();
+  const update = (snapshot) => {
     show(snapshot);
     showPassing(snapshot.error);
-    markRead();
-  });
+    seen.watch(snapshot.rows, element("posts").children, (rows) => {
+      readOut("warning", warningOf(snapshot, seen.limit(snapshot.rows).length < snapshot.rows.length));
+      if (snapshot.unread > 0) talk.markRead(rows).catch(showPassing);
+    });
+  };
+  talk.subscribe(update);
+  document.onvisibilitychange = () => update(talk.get());
 
   // A post says which rows its author had read when she began to type, so nobody can slip another in before a "yes".
   let shown = [];
   element("send").onbeforeinput = ({ target }) => {
-    if (target.value === "") shown = talk.get().rows;
+    if (target.value === "") shown = seen.limit(talk.get().rows);
   };
   element("send").onsubmit = (event) => {
     event.preventDefault();
@@ -81,7 +85,8 @@ function chat(endpoint) {
     const field = element("text");
     const text = field.value;
     field.value = "";
-    talk.send(text, { shown }).catch((error) => {
+    // While the store is checked, no row looks unread. So she may have seen fewer than it seemed at her first key.
+    talk.send(text, { shown: seen.limit(shown) }).catch((error) => {
       // Nothing was stored, so the text goes back.
       field.value ||= text;
       showProblem(error);
@@ -105,7 +110,6 @@ function show(snapshot) {
   const { rows, hasOlder, changedRows } = snapshot;
   element("posts").replaceChildren(...rows.map((row) => postItem(row, changedRows.includes(row.key))));
   element("older").hidden = !hasOlder;
-  readOut("warning", warningOf(snapshot));
   // The browser lays out this hidden element too, so it gets only the start of a long text.
   const [start, more] = textBlocks(rows.findLast(({ mine }) => !mine)?.text ?? "");
   readOut("newest", more ? `${start}…` : start);

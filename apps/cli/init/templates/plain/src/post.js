@@ -62,16 +62,20 @@ export function postItem(row, isChanged) {
     ...row.marks.map(({ kind }) => make("mark", kind, MARKS[kind])),
     isChanged && make("mark", "changed", "Another post stood here before. Read this one again."),
     row.isRetired && make("mark", "retired", "This came from a retired or suspended device."),
-    make("small", "", [nameOf(author), time, entry && `#${entry.position + 1}`, state].filter(Boolean).join(" · ")),
+    make(
+      "small",
+      "receipt",
+      [nameOf(author), time, entry && `#${entry.position + 1}`, state].filter(Boolean).join(" · "),
+    ),
     row.needsAuthor && waitLine(row),
   );
 }
 
 /** Why her next post would get a mark. This stands at the message field, because the row may be far above it. */
-export function warningOf({ changedRows, gap, unregistered }) {
+export function warningOf({ changedRows, gap, unregistered }, hasUnseen) {
   if (unregistered.length > 0) return `There is no ${unregistered[0]} yet. Check the name, or open its window first.`;
   if (changedRows.length > 0) return "Posts above have changed. Read them again. Your next post will be marked.";
-  if (!gap) return "";
+  if (!gap) return hasUnseen ? "Scroll through the new posts before you write, or your post will be marked." : "";
   const advice = gap === "unread" || gap === "buried" ? "Press “Show older posts” at the top" : "Wait for them";
   return `Some posts above are not shown. ${advice} before you write, or your post will be marked.`;
 }

@@ -1,0 +1,218 @@
+// Where a chat stands in somebody else's page, and which posts count as seen there. The tests continue one conversation.
+
+import assert from "node:assert/strict";
+import path from "node:path";
+import { after, before, describe, test } from "node:test";
+import { build } from "esbuild";
+import { Endpoint } from "../../target/client-package/dist/node.js";
+import { drawn, press, send, showsCertified } from "../support/chat_page.mjs";
+import { makeProject, root, serve } from "../support/project.mjs";
+import { inBrowser } from "../support/suite.mjs";
+import { SOON_MS, until } from "../support/until.mjs";
+
+const DIST = "./node_modules/@conclave/client/dist";
+const PAGE = `<!doctype html><body style="height: 400vh"><div id="host"></div><script type="module" src="${DIST}/page.js"></script>`;
+const appOf = (url) => `import { Chat, ConclaveProvider, useConversation, useEndpoint } from "@conclave/client/react";
+  import { StrictMode } from "react";
+  import { createRoot } from "react-dom/client";
+  function Probe() {
+    window.endpoint = useEndpoint();
+    window.view = useConversation("agent:writer");
+  }
+  const root = createRoot(host);
+  window.render = (hasChat) => root.render(
+    <StrictMode><ConclaveProvider url="${url}" name="reader">
+      <Probe />
+      <div style={{ height: "var(--height, 500px)" }}>{hasChat && <Chat address="agent:writer" />}</div>
+    </ConclaveProvider></StrictMode>,
+  );
+  render(false);`;
+
+/** Runs in the page. How far a post is below the list's upper edge. */
+const topOf = (number) =>
+  [...document.querySelectorAll(".conclave-bubble")]
+    .find(({ textContent }) => textContent.startsWith(`Post ${number}.`))
+    .getBoundingClientRect().top - document.querySelector("[role=log]").getBoundingClientRect().top;
+
+describe("a chat in another page", () => {
+  const suite = inBrowser({ shards: 1, variables: { CONCLAVE_ALLOWED_ORIGINS: "*" } });
+  const project = makeProject({ "index.html": PAGE });
+  let site, page, writer;
+  let written = 0;
+
+  const inPage = (code) => page.evaluate(`{ const log = document.querySelector("[role=log]"); ${code} }`);
+  const waitFor = (code) => until(code, () => inPage(code));
+  const act = (code) => inPage(code).then(() => drawn(page));
+  const restyle = (css) => act(`host.style.cssText = "width: 700px; transform-origin: 0 0; ${css}"`);
+  const unread = () => inPage("view.rows.filter((row) => row.isUnread).map((row) => parseInt(row.text.slice(5)))");
+  const isAtEnd = () => inPage("log.scrollHeight - log.clientHeight - log.scrollTop < 2");
+
+  /** About three of these posts fill the chat. */
+  async function write(count) {
+    for (const end = written + count; written < end; )
+      await writer.send("agent:reader", `Post ${++written}. ${"Some words that break into lines. ".repeat(7)}`);
+    await waitFor(`view.rows.at(-1).text.startsWith("Post ${written}.") && view.rows.at(-1).status === "certified"`);
+    await drawn(page);
+  }
+  async function unmount() {
+    await inPage("render(false)");
+    await waitFor("log === null");
+    // This waits for the chat's own calls too.
+    await inPage("view.markRead(view.rows.filter((row) => !row.isUnread))");
+    await inPage("view.openAt()");
+    await drawn(page);
+  }
+  async function mount(css) {
+    await restyle(css);
+    await inPage("render(true)");
+    await waitFor(`log?.getAttribute("aria-busy") === "false"`);
+    await drawn(page);
+  }
+  async function assertOpensAt(number) {
+    const top = await page.evaluate(topOf, number);
+    assert.ok(top > 0 && top < 80, `post ${number} is at ${top}`);
+    await until("the first post to be read", async () => !(await unread()).includes(number));
+    assert.equal((await unread()).filter((one) => one >= number + 4).length, written - number - 3);
+    assert.equal(await inPage("scrollY"), 0);
+  }
+
+  before(async () => {
+    await build({
+      stdin: { contents: appOf(suite.deployment.url), loader: "jsx", resolveDir: project.path },
+      // There it finds the worker and the wasm module.
+      outfile: path.join(project.path, DIST, "page.js"),
+      nodePaths: [path.join(root, "node_modules")],
+      bundle: true,
+      format: "esm",
+      jsx: "automatic",
+    });
+    site = await serve(project.path);
+    writer = await Endpoint.open({ url: suite.deployment.url, name: "writer", store: ":memory:" });
+    page = await suite.browser.newPage();
+    page.setDefaultTimeout(SOON_MS);
+    await page.goto(site.url);
+    await waitFor("window.endpoint !== undefined && !view.isLoading");
+    await inPage(`view.send("Hello").then(() => {})`);
+    await waitFor(`view.rows[0]?.status === "certified"`);
+    await write(44);
+  });
+  after(async () => {
+    await Promise.all([writer?.close(), site?.stop()]);
+    project.remove();
+  });
+
+  for (const css of ["transform: scale(1.25)", "transform: scale(0.5)", "zoom: 1.25"])
+    test(`opens at the first unread post under ${css}`, async () => {
+      await unmount();
+      const [first] = await unread();
+      await mount(css);
+      await assertOpensAt(first);
+    });
+
+  for (const css of [
+    "display: none",
+    "visibility: hidden",
+    "opacity: 0",
+    "scale: 0",
+    "margin-top: 200vh",
+    "height: 0; overflow: clip",
+  ])
+    test(`sees nothing under ${css}, and then opens at the first unread post`, async () => {
+      await unmount();
+      const before = await unread();
+      await mount(css);
+      await unmount();
+      assert.deepEqual(await unread(), before);
+      await mount(css);
+      await restyle("");
+      await assertOpensAt(before[0]);
+    });
+
+  async function marksOf(text) {
+    await send(page, text);
+    await showsCertified(page, text);
+    return inPage("view.rows.at(-1).marks.map(({ kind }) => kind)");
+  }
+
+  test("a jump to the end signs for no post in between, until she has scrolled through them", async () => {
+    await mount("");
+    await page.getByRole("log").press("End");
+    await until("the end", isAtEnd);
+    assert.deepEqual([await marksOf("Yes"), await marksOf("Yes again")], [["crossed"], ["crossed"]]);
+    await press(page, "Go to them");
+    await page.getByRole("log").hover();
+    await drawn(page);
+    while (!(await isAtEnd())) {
+      const top = await inPage("log.scrollTop");
+      await page.mouse.wheel(0, 240);
+      await waitFor(`log.scrollTop !== ${top}`);
+      await drawn(page);
+    }
+    await waitFor("view.unread === 0");
+    assert.deepEqual(await marksOf("Now I know"), []);
+  });
+
+  test("after a post that admits the jump, she may mark the rest as read", async () => {
+    await restyle("display: none");
+    await write(9);
+    await restyle("");
+    await assertOpensAt(written - 8);
+    await page.getByRole("button", { name: "new posts" }).click();
+    await page.getByText("You have not seen some posts above").waitFor();
+    assert.equal(await page.getByRole("button", { name: "Mark as read" }).count(), 0);
+    assert.deepEqual(await marksOf("Too long"), ["crossed"]);
+    await press(page, "Mark as read");
+    await waitFor("view.unread === 0");
+    assert.deepEqual(await marksOf("Go on"), []);
+  });
+
+  const CHANGES = {
+    "the window narrows": () => restyle("width: 320px"),
+    "the keyboard opens": () => restyle("--height: 300px"),
+    "a post above grows": () => act(`log.querySelector(".conclave-bubble").style.height = log.scrollHeight / 9 + "px"`),
+    "the chat is hidden, gets a post, and is shown narrower": async () => {
+      await restyle("display: none");
+      await write(1);
+      await restyle("width: 500px");
+    },
+  };
+  async function assertStays(number, change) {
+    const before = await page.evaluate(topOf, number);
+    await change();
+    const moved = (await page.evaluate(topOf, number)) - before;
+    assert.ok(Math.abs(moved) <= 2, `it has moved by ${moved}`);
+  }
+  for (const [name, change] of Object.entries(CHANGES))
+    test(`her post stays, and so does the end, when ${name}`, async () => {
+      await mount("");
+      await act(`log.scrollTop += (${topOf})(35) - 20`);
+      await assertStays(35, change);
+      await assertStays(35, () => restyle(""));
+      await act("log.scrollTop = log.scrollHeight");
+      await change();
+      assert.equal(await isAtEnd(), true);
+    });
+
+  test("a scroll measures few posts", async () => {
+    await inPage(`window.measured = new Set();
+      const { getBoundingClientRect } = Element.prototype;
+      const { get } = Object.getOwnPropertyDescriptor(HTMLElement.prototype, "offsetTop");
+      const counting = (measure) => function () { return measured.add(this), measure.call(this); };
+      Element.prototype.getBoundingClientRect = counting(getBoundingClientRect);
+      void Object.defineProperty(HTMLElement.prototype, "offsetTop", { get: counting(get) });`);
+    await act("log.scrollTop = 10");
+    const count = await inPage("measured.size");
+    assert.ok(count > 0 && count <= 16, `${count} elements`);
+  });
+
+  test("older posts do not move hers, also under a transform", async () => {
+    await unmount();
+    await mount("transform: scale(1.25)");
+    await act("log.scrollTop = 0");
+    await assertStays(20, async () => {
+      await inPage(`[...log.querySelectorAll("button")].find((one) => one.textContent === "Show older posts").click()`);
+      await waitFor("!view.hasOlder");
+      await drawn(page);
+    });
+  });
+});

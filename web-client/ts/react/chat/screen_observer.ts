@@ -1,0 +1,90 @@
+/**
+ * A page can scale a chat, clip it, hide it or scroll it away, so only the browser knows which posts are on the screen. This class asks an
+ * `IntersectionObserver` about the *sentinel* in each post's last line, and adds what that ignores: `visibility`, `opacity` and a hidden tab.
+ */
+import type { Sighting } from "./rules/read_progress.js";
+
+/** With a threshold of 0, an element that only touches an edge would count. */
+const THRESHOLD = 0.01;
+/** No event says that a parent's `visibility` or `opacity` has changed. */
+const POLL_MS = 200;
+
+interface ScreenListener {
+  /** The chat is on the screen. Each observed post is reported once, and then whenever it comes or goes. */
+  readonly onShown: (sightings: readonly Sighting[]) => void;
+  readonly onHidden: () => void;
+}
+
+const intersects = ({ intersectionRatio }: IntersectionObserverEntry): boolean => intersectionRatio >= THRESHOLD;
+
+function isPainted(element: HTMLElement): boolean {
+  // `scale(0)` leaves no area, and all of that intersects.
+  if (element.getBoundingClientRect().height === 0) return false;
+  // Safari has `checkVisibility` from version 17.4.
+  return (
+    getComputedStyle(element).visibility === "visible" && (element.checkVisibility?.({ checkOpacity: true }) ?? true)
+  );
+}
+
+export class ScreenObserver {
+  readonly #frame: HTMLElement;
+  readonly #listener: ScreenListener;
+  readonly #observer = new IntersectionObserver((entries) => this.#take(entries), { threshold: THRESHOLD });
+  readonly #stopping = new AbortController();
+  /** The hash of each observed sentinel's post. */
+  #hashes: ReadonlyMap<Element, string> = new Map();
+  /** `outside` the window or a clipping parent; inside, but `invisible`; or `shown`. */
+  #state: "outside" | "invisible" | "shown" = "outside";
+  #poll: ReturnType<typeof setTimeout> | undefined;
+
+  /** `frame` is the element that scrolls. */
+  constructor(frame: HTMLElement, listener: ScreenListener) {
+    this.#frame = frame;
+    this.#listener = listener;
+    this.#observer.observe(frame);
+    frame.ownerDocument.addEventListener("visibilitychange", () => this.#take([]), { signal: this.#stopping.signal });
+  }
+
+  /** Observes the drawn posts with these hashes, and no others. */
+  observe(hashes: ReadonlySet<string>): void {
+    const next = new Map<Element, string>();
+    for (const sentinel of hashes.size > 0 ? this.#frame.querySelectorAll<HTMLElement>(".conclave-sentinel") : []) {
+      const { hash = "" } = sentinel.dataset;
+      if (hashes.has(hash)) next.set(sentinel, hash);
+    }
+    for (const sentinel of this.#hashes.keys()) if (!next.has(sentinel)) this.#observer.unobserve(sentinel);
+    for (const sentinel of next.keys()) if (!this.#hashes.has(sentinel)) this.#observer.observe(sentinel);
+    this.#hashes = next;
+  }
+
+  stop(): void {
+    this.#observer.takeRecords();
+    this.#observer.disconnect();
+    this.#stopping.abort();
+    clearTimeout(this.#poll);
+  }
+
+  #take(entries: readonly IntersectionObserverEntry[]): void {
+    const before = this.#state;
+    const isTabHidden = this.#frame.ownerDocument.hidden;
+    const ofFrame = entries.findLast(({ target }) => target === this.#frame);
+    if (ofFrame ? !intersects(ofFrame) : before === "outside") this.#state = "outside";
+    else this.#state = !isTabHidden && isPainted(this.#frame) ? "shown" : "invisible";
+
+    clearTimeout(this.#poll);
+    if (this.#state === "invisible" && !isTabHidden) this.#poll = setTimeout(() => this.#take([]), POLL_MS);
+    if (this.#state !== "shown") return this.#listener.onHidden();
+    // The entries of a hidden chat were dropped, and an observer repeats none by itself.
+    if (before !== "shown")
+      for (const sentinel of this.#hashes.keys()) {
+        this.#observer.unobserve(sentinel);
+        this.#observer.observe(sentinel);
+      }
+    this.#listener.onShown(
+      entries.flatMap((entry) => {
+        const hash = this.#hashes.get(entry.target);
+        return hash === undefined ? [] : { hash, isOnScreen: intersects(entry) };
+      }),
+    );
+  }
+}
