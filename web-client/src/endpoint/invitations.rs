@@ -17,8 +17,9 @@ use crate::failure::Failure;
 use crate::platform::to_js;
 use crate::transport::query;
 
-/// How many envelopes at the start of a topic are searched for the first post.
-const PREVIEW_ENVELOPES_MAX: u32 = 4;
+/// How many envelopes at the start of a topic are searched for the first post. Each member that begins the group
+/// at the same moment can put about four before it.
+const PREVIEW_ENVELOPES_MAX: u32 = 16;
 
 #[wasm_bindgen]
 impl Handle {
