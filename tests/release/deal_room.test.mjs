@@ -17,10 +17,15 @@ const ANN = "ann@example.org";
 const BEN = "ben@example.org";
 const SUPPORT = "support@example.org";
 
-/** Gives a dishonest person the library, as the browser's console would. */
+/** Gives a dishonest person the library, as the browser's console would. Also tells the test when the Registry has heard of a visit. */
 const CONSOLE = `
   import { Endpoint, withContext } from "@conclave/client";
-  Object.assign(window, { Endpoint, withContext });`;
+  import { deviceOf } from "@conclave/client/app";
+  async function isLastUsed() {
+    const endpoint = await Endpoint.open({ url: "/conclave" });
+    return (await deviceOf(endpoint, endpoint.address, { maxAgeMs: 0 }).finally(() => endpoint.close())).isLastUsed;
+  }
+  Object.assign(window, { Endpoint, withContext, isLastUsed });`;
 
 const eventually = (what, probe) => until(what, probe, 2 * SOON_MS, 250);
 const press = (page, name) => page.getByRole("button", { name, exact: true }).click();
@@ -176,6 +181,87 @@ describe("a dispute in the deal room", () => {
     await say(annsFirst, "I have found it.");
     await eventually("the return", async () => /returned to this conversation/.test(await recordOf("I have found it")));
     await support.getByRole("heading", { name: "Conversation 2 of 2, ended" }).waitFor();
+  });
+
+  test("in a week with two devices each, only the person who moves changes device, and every wait is shown", async () => {
+    const laptop = { ann, ben };
+    const leave = (...pages) => Promise.all(pages.map((page) => page.goto("about:blank")));
+    const noticeOf = (page, kind, hasText) =>
+      page.locator(`.conclave-notice[data-kind="${kind}"]`, { hasText }).waitFor();
+    const body = JSON.stringify({ title: "A sign for the door", partner: BEN });
+    const { id } = await (
+      await app.fetch("/api/deals", { method: "POST", headers: { cookie: `user=${ANN}` }, body })
+    ).json();
+    const room = `${app.origin}/?deal=${id}`;
+    const hasMovedTo = (number) =>
+      eventually(`conversation ${number}`, async () => {
+        const deal = await (
+          await app.fetch(`/api/deals/${id}/record`, { headers: { cookie: `user=${SUPPORT}` } })
+        ).json();
+        return deal.current === deal.conversations[number - 1]?.address;
+      });
+    /** Opens the deal on a device that is not in it, until the Registry lists that device first. */
+    async function glance(page) {
+      await page.goto(room);
+      await page.getByText("Its messages go to another browser").waitFor();
+      await eventually("the Registry's note", () => page.evaluate(() => window.isLastUsed()));
+      await leave(page);
+    }
+    await annsFirst.reload();
+    await press(annsFirst, "Unblock");
+    await annsFirst.getByRole("button", { name: "Block", exact: true }).waitFor();
+    await leave(annsFirst, laptop.ben);
+
+    // Monday: Ann writes twice to Ben's closed laptop.
+    await laptop.ann.goto(room);
+    await say(laptop.ann, "Hello again.", "sent");
+    await say(laptop.ann, "A sign for 90 EUR?", "sent");
+    await noticeOf(laptop.ann, "awaited", BEN);
+    await noticeOf(laptop.ann, "comeBack");
+    await hasMovedTo(1);
+
+    // Tuesday: Ben has only his phone, and Ann follows him there.
+    const phone = { ann: annsFirst, ben: await signIn(BEN, room) };
+    await phone.ben.getByRole("button", { name: "Continue here" }).waitFor();
+    await glance(phone.ben);
+    await laptop.ann.reload();
+    await noticeOf(laptop.ann, "moved", BEN);
+    await press(laptop.ann, "Begin a new conversation");
+    await laptop.ann.getByRole("region", { name: "The conversation so far" }).waitFor();
+    await say(laptop.ann.locator("main > .conclave-chat"), "Are you on your phone?", "sent");
+    await phone.ben.goto(room);
+    await postOf(laptop.ann, "Are you on your phone?", "certified");
+    await hasMovedTo(2);
+
+    // Wednesday: Ben opens his laptop, which signs Monday's posts. He continues there, after Ann has glanced at her phone.
+    await leave(phone.ben);
+    await laptop.ben.goto(room);
+    await postOf(laptop.ann, "A sign for 90 EUR?", "certified");
+    await leave(laptop.ann);
+    await glance(phone.ann);
+    await press(laptop.ben, "Continue here");
+    await say(laptop.ben, "90 is fine.");
+    await hasMovedTo(1);
+
+    // Friday: Ann continues on her phone, after Ben has glanced at his. Her post waits for his laptop.
+    await leave(laptop.ben);
+    await glance(phone.ben);
+    await phone.ann.goto(room);
+    await press(phone.ann, "Continue here");
+    await say(phone.ann, "Is it ready?", "sent");
+    await noticeOf(phone.ann, "awaited", BEN);
+    await laptop.ben.goto(room);
+    await postOf(phone.ann, "Is it ready?", "certified");
+    await hasMovedTo(3);
+
+    await support.goto(room);
+    await recordOf("Is it ready?");
+    assert.equal(await support.getByText("Not certified").count(), 0);
+    assert.deepEqual(await support.locator("section > p > mark").allInnerTexts(), [
+      `${ANN} wrote to another browser of ${BEN} than the deal had before.`,
+      `${ANN} used another browser than the deal had before, or a cleared one.`,
+    ]);
+    await Promise.all([support.goto(link), ben.goto(link)]);
   });
 
   test("the routes check who calls, and no witness has reported an error", async () => {

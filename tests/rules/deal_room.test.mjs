@@ -54,6 +54,31 @@ test("a new conversation ends the current one only with a certified post", () =>
   assert.equal(record.deal.current, "second", "a repeated delivery or a slow lookup changes nothing");
 });
 
+test("a new conversation is compared with each person's device in the deal, and not with the last invitation", () => {
+  const record = begun();
+  invite(record, "unanswered", "ben", ["ann0", "ben"]);
+  invite(record, "his phone", "ben2", ["ann", "ben2"]);
+  // She must find his phone, although nothing is certified there.
+  assert.deepEqual(record.deal.devices, ["ann", "ben2"]);
+  invite(record, "both phones", "ann2", ["ann2", "ben2"]);
+  assert.deepEqual(
+    record.deal.conversations.map(({ changed }) => changed),
+    [[], ["Ann"], ["Ben"], ["Ann"]],
+  );
+  certify(record, post("first", "ben", "back on my laptop"), 1);
+  assert.deepEqual(record.deal.devices, ["ann2", "ben"]);
+});
+
+test("a post that has waited since before a move does not undo it", () => {
+  const record = begun();
+  record.onPost(post("first", "ann", "old"), false, 1);
+  invite(record, "second", "ann", ["ann", "ben2"]);
+  certify(record, post("second", "ann", "new"), 2);
+  certify(record, post("first", "ann", "old"), 3);
+  assert.equal(record.deal.current, "second");
+  assert.deepEqual(record.deal.devices, ["ann", "ben2"]);
+});
+
 test("a conversation with a retired or suspended device never becomes the current one, whoever writes", () => {
   const record = begun();
   invite(record, "second", "ann2", ["ann2", "ben"]);

@@ -1,5 +1,5 @@
-// A person's page of a deal: the current conversation, and under it those that have ended. The witness says which is which.
-import { addressWith } from "@conclave/client/app";
+// A person's page of a deal: the current conversation, and under it the others. The witness says which is which.
+import { addressWith, deviceOf } from "@conclave/client/app";
 import { Chat, useConnection, useConversations, useEndpoint } from "@conclave/client/react";
 import { useCallback, useEffect, useEffectEvent, useState } from "react";
 import { api, timeText } from "./api.js";
@@ -38,7 +38,7 @@ function useDeal(id) {
 
 export function Room({ id, user }) {
   const { deal, error: dealError } = useDeal(id);
-  // The group that this person has chosen in place of the one that it `follows`. Its next certified post makes it the current one.
+  // The group that this person has chosen since the deal last moved. Its next certified post makes it the current one.
   const [draft, setDraft] = useState();
   const endpoint = useEndpoint();
   const error = useConnection().error ?? dealError;
@@ -51,17 +51,21 @@ export function Room({ id, user }) {
   const current = deal.conversations.find(({ address }) => address === deal.current);
   const isElsewhere = isOpen && !(current && isHere(current));
   // Conversations whose first post still lacks a signature.
-  const waiting = deal.conversations.filter((one) => one !== current && !one.hasCertified && isHere(one));
-  const chosen = draft?.follows === deal.current ? draft : undefined;
-  const next = chosen ?? waiting.findLast(({ begunBy }) => begunBy === user);
-  const shown = isElsewhere ? next : isOpen && current;
-  const ended = deal.conversations.filter((one) => one.address !== shown?.address && (one === current ? !isOpen : one.hasCertified));
-  const choose = (address) => setDraft({ address, follows: deal.current });
+  const waiting = deal.conversations.filter((one) => one !== current && !one.hasCertified && one.begunAt > deal.movedAt);
+  const isBegunHere = (one) => one.begunBy === user && isHere(one);
+  const chosen = draft?.movedAt === deal.movedAt ? draft : undefined;
+  const shown = isOpen ? (chosen ?? waiting.findLast(isBegunHere) ?? (isElsewhere ? undefined : current)) : undefined;
+  // Her own posts stay in sight, also where none was certified.
+  const rest = deal.conversations.filter((one) => one.address !== shown?.address && (one === current || one.hasCertified || isBegunHere(one)));
+  const hasEnded = (one) => one !== current || !isOpen;
+  const choose = (address) => setDraft({ address, movedAt: deal.movedAt });
 
-  /** Chooses the group of this browser, the other person's latest one, and the witnesses. */
+  /** The other person has not moved, so she keeps her device while it can sign. Otherwise the Registry names her latest one. */
   async function moveHere() {
-    const address = await addressWith(endpoint, [`user:${other}`, ...deal.witnesses]);
-    choose(address);
+    const kept = deal.devices?.[deal.users.indexOf(other)];
+    const device = kept && (await deviceOf(endpoint, kept, { maxAgeMs: 0 }));
+    const partner = ["active", "idle"].includes(device?.state) ? kept : `user:${other}`;
+    choose(await addressWith(endpoint, [partner, ...deal.witnesses]));
   }
 
   return (
@@ -73,18 +77,18 @@ export function Room({ id, user }) {
       {isOpen && waiting.some(({ begunBy }) => begunBy === other) && (
         <p className="card">{other} has asked for a new conversation. It begins once you have both been online.</p>
       )}
-      {shown && <Chat key={shown.address} address={shown.address} words={WORDS} />}
+      {shown && <Chat key={shown.address} address={shown.address} words={WORDS} onSelect={choose} />}
       {shown?.devices && <Contact key={`contact ${shown.address}`} {...shown} other={other} />}
       {isElsewhere && !shown && <MoveHere isFirst={!current} other={other} moveHere={moveHere} />}
-      {ended.toReversed().map((one) => (
-        <section key={one.address} aria-label="An ended conversation">
+      {rest.toReversed().map((one) => (
+        <section key={one.address} aria-label={hasEnded(one) ? "An ended conversation" : "The conversation so far"}>
           {isHere(one) ? (
-            <Chat address={one.address} title={titleOf(one)} words={WORDS} isEnded />
+            <Chat address={one.address} title={titleOf(one)} words={WORDS} isEnded={hasEnded(one)} />
           ) : (
             <div className="card">
               <h2>{titleOf(one)}</h2>
-              <p>This conversation has ended. It was in another browser.</p>
-              {isOpen && <a href={`/api/deals/${id}/exports/${deal.conversations.indexOf(one) + 1}`}>Save the witness's copy</a>}
+              <p>{hasEnded(one) ? "This conversation has ended. It was in another browser." : "Its messages go to another browser of yours."}</p>
+              {isOpen && one.hasCertified && <a href={`/api/deals/${id}/exports/${deal.conversations.indexOf(one) + 1}`}>Save the witness's copy</a>}
             </div>
           )}
           {/* A post here needs no signature of the other person, who could refuse a new conversation. */}

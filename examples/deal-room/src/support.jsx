@@ -47,9 +47,7 @@ export function Support({ id }) {
 }
 
 function Conversation({ deal, index, grant }) {
-  const { address, devices, begunBy, begunAt, stops, hasFile, report, notes, awaited, error } = deal.conversations[index];
-  const before = deal.conversations[index - 1];
-  const moved = deal.users.filter((_, side) => before && before.devices[side] !== devices[side]);
+  const { address, devices, changed, begunBy, begunAt, stops, hasFile, report, notes, awaited, error } = deal.conversations[index];
   const hasEnded = address !== deal.current || deal.closedAt !== undefined;
   const now = address === deal.current ? (deal.closedAt ?? Date.now()) : undefined;
   const userOf = (device) => deal.users[devices.indexOf(device)];
@@ -58,12 +56,12 @@ function Conversation({ deal, index, grant }) {
       <h2>Conversation {index + 1} of {deal.conversations.length}{hasFile === false ? ", nothing certified" : hasEnded && ", ended"}</h2>
       <p>
         {begunBy} began it on {timeText(begunAt)}.
-        {/* The person who begins a conversation also chooses the other's browser, and may choose one that is long gone. */}
-        {moved.map((user) => (
+        {/* The person who begins a conversation can name any browser of the other, also one that is long gone. */}
+        {changed.map((user) => (
           <mark key={user}>
             {user === begunBy
-              ? `${user} used another browser than in conversation ${index}, or a cleared one.`
-              : `${begunBy} chose another browser of ${user} than in conversation ${index}.`}
+              ? `${user} used another browser than the deal had before, or a cleared one.`
+              : `${begunBy} wrote to another browser of ${user} than the deal had before.`}
           </mark>
         ))}
       </p>

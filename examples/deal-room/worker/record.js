@@ -9,10 +9,17 @@ const CONVERSATIONS_PER_USER_MAX = 20;
  */
 export const ANNOUNCED_LENGTH_MAX = 2 ** 21;
 
+function moveTo(deal, { address, devices }, now) {
+  deal.current = address;
+  deal.devices = [...devices];
+  deal.movedAt = now;
+}
+
 /**
  * Its storage has:
  *
- * - `deal`: the id, the title, the two users, the conversations, and the address of the `current` one;
+ * - `deal`: the id, the title, the two users, the conversations, the address of the `current` one, and since when it is that
+ *   (`movedAt`). Its `devices` are those of the current conversation, unless a user has since written from another one;
  * - `note/ADDRESS/HASH`: a post's times, and whether its `device` counted. Until the history has the post, also its content as `json`;
  * - `announced/ADDRESS/AUTHOR`: the total length of that author's `json`;
  * - `count`: how many notes there are. It gives each its `order`, because several posts can have one time.
@@ -48,10 +55,14 @@ export class DealRecord {
     if (deal === undefined || deal.closedAt !== undefined) return false;
     if (members.length !== 4 || ![...devices, ...deal.witnesses].every((one) => members.includes(one))) return false;
     if (deal.conversations.some((one) => one.address === address)) return true;
-    const begunBy = deal.users[devices.indexOf(from)];
+    const side = devices.indexOf(from);
+    const begunBy = deal.users[side];
     if (deal.conversations.filter((one) => one.begunBy === begunBy).length >= CONVERSATIONS_PER_USER_MAX) return false;
-    deal.conversations.push({ address, devices, begunBy, begunAt: now, hasCertified: false, stops: [] });
-    deal.current ??= address;
+    if (deal.current === undefined) moveTo(deal, { address, devices }, now);
+    const changed = deal.users.filter((_, index) => devices[index] !== deal.devices[index]);
+    // An invitation speaks only for its sender's device.
+    deal.devices[side] = from;
+    deal.conversations.push({ address, devices, changed, begunBy, begunAt: now, hasCertified: false, stops: [] });
     this.#kv.put("deal", deal);
     return true;
   }
@@ -95,18 +106,21 @@ export class DealRecord {
   /**
    * Takes a note of `onPost`, and the `device` of `judgePost` for each of the conversation's two devices. A certified post makes its
    * conversation the current one, unless one of them is retired or suspended: a thief must not end the owner's conversation.
+   * Nor does a post that has waited since before the last move: it is certified whenever somebody opens an old browser.
    */
   onJudged(address, { hash, certifiedAt }, checks) {
     const { deal } = this;
     const note = this.#kv.get(`note/${address}/${hash}`);
     if (deal === undefined || note.device !== undefined || note.certifiedAt !== certifiedAt) return;
     const conversation = deal.conversations.find((one) => one.address === address);
-    note.device = checks[conversation.devices.indexOf(note.author)];
+    const side = conversation.devices.indexOf(note.author);
+    note.device = checks[side];
     if (certifiedAt !== undefined) {
       // Lookups can end in another order than they began.
-      if (checks.every((check) => check === "ok") && certifiedAt >= deal.lastPostAt) {
+      if (checks.every((check) => check === "ok") && certifiedAt >= deal.lastPostAt && note.seenAt >= deal.movedAt) {
         note.isReturn = conversation.hasCertified && address !== deal.current;
-        deal.current = address;
+        if (address === deal.current) deal.devices[side] = note.author;
+        else moveTo(deal, conversation, certifiedAt);
         deal.lastPostAt = certifiedAt;
       }
       conversation.hasCertified = true;
