@@ -160,7 +160,10 @@ export class AwakeAgent {
     // Expected: the failure of the opening or of the store, which `#run` reports.
     const maintenance = await this.#dueMaintenance().catch(() => undefined);
     if (maintenance === undefined || this.isClosing) return false;
-    await this.#keptOpen(() => maintenance.slice()).catch(this.#app.onError);
+    await this.#keptOpen(() => maintenance.slice()).catch((error: unknown) => {
+      // Expected: `giveWay` has closed the endpoint under this slice, which a later opening repeats.
+      if (this.#closing.signal.reason !== GAVE_WAY) this.#app.onError(error);
+    });
     return true;
   }
 
