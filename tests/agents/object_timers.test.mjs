@@ -18,7 +18,7 @@ let deployment;
 before(async () => {
   const variables = { CONCLAVE_PUSH_LOCAL_ORIGINS: (await objects.listen()).url, CONCLAVE_LIMITS_FACTOR: 100 };
   deployment = await Deployment.start({ shards: 1, variables });
-  await objects.start(deployment.url, "tests/support/agent_objects/timers.js");
+  await objects.start(deployment.url, "tests/agents/object_timers_worker.js");
 });
 after(() => Promise.all([objects.stop(), deployment?.stop()]).finally(() => folder.remove()));
 

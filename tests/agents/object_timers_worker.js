@@ -1,10 +1,9 @@
-// @ts-nocheck
-// The Worker of `worker.js`, with the agent of examples/auction. A timer of any other name than the example's only leaves a note.
+// The Worker of `AgentObjects`, with the agent of examples/auction. A timer of any other name than the example's only leaves a note.
 
 import { contentText } from "@conclave/client";
-import { Auctioneer } from "../../../examples/auction/auctioneer.js";
+import { Auctioneer } from "../../examples/auction/auctioneer.js";
 
-export { default } from "./worker.js";
+export { default } from "../support/agent_objects/worker.js";
 
 export class Agent extends Auctioneer {
   options(name) {
