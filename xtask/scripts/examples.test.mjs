@@ -1,5 +1,5 @@
 // An example that no test runs stops working unnoticed. So each folder of examples/ must have a row in that folder's README, and
-// the row must name a test file that uses the folder.
+// the row must name a test file that uses the folder, itself or in its Worker `NAME_worker.js`.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -21,7 +21,9 @@ function untested(files, read) {
     const file = tests.get(folder);
     if (file === undefined) return `examples/README.md names no test for ${folder}`;
     if (!files.includes(file)) return `there is no file ${file}`;
-    const code = read(file).replace(COMMENT, "");
+    const worker = file.replace(".test.mjs", "_worker.js");
+    const own = read(file).replace(COMMENT, "");
+    const code = own.includes(worker) ? own + read(worker).replace(COMMENT, "") : own;
     return new RegExp(`examples/${folder}(?![\\w-])`).test(code) ? [] : `${file} does not use examples/${folder}`;
   });
 }
