@@ -3,21 +3,19 @@
  *
  * A card depends on other rows than its own. It gets them from a context, so a new reply renders no row again.
  */
-import { createContext, memo, type ReactNode, useContext, useEffect, useMemo, useRef, useState } from "react";
+import { createContext, memo, type ReactNode, useContext, useMemo, useRef } from "react";
 import { describedExcerpt, describedQuotation, describedText, drawableData } from "../../rules/display/app_data.js";
 import type { Quotation } from "../../rules/display/types.js";
-import type { Address, Content, JsonValue, Party } from "../../rules/types.js";
-import { startTimer } from "../../time/timer.js";
+import type { Content, JsonValue, Party } from "../../rules/types.js";
 import type { ConversationSnapshot, Row } from "../../conversations/rules/types.js";
-import type { ConversationActions } from "../../conversations/types.js";
 import { useEndpoint } from "../provider.js";
 import { useStableCallback } from "../use_stable_callback.js";
 import { Guarded, useGuarded, useGuardedText } from "./app_code.js";
 import type { DraftStore } from "./draft_store.js";
 import type { Presenter } from "./presenter.js";
 import { awaitsOwnReply, isSameThread, takesReplies, type Thread, threadsOf } from "./rules/cards.js";
-import type { Writing } from "./rules/notices.js";
-import { useDraftStore, useHasReplied } from "./use_draft.js";
+import { type SenderProps, useDraftStore, useHasReplied } from "./use_draft.js";
+import { useHasLasted } from "./use_has_lasted.js";
 
 /** A new card can appear under the pointer just before a click. Browsers delay their permission prompts for the same reason. */
 const INPUT_DELAY_MS = 500;
@@ -57,11 +55,8 @@ const CardsContext = /* @__PURE__ */ createContext<
 /** Every row reads this, so it is apart from what changes with each post. */
 const DescribeContext = /* @__PURE__ */ createContext<DescribeData>(() => undefined);
 
-interface CardsProviderProps {
-  readonly address: Address;
-  readonly view: ConversationSnapshot & ConversationActions;
-  readonly writing: Writing;
-  readonly getSeen: () => readonly Row[] | undefined;
+interface CardsProviderProps extends SenderProps {
+  readonly view: ConversationSnapshot;
   readonly renderData: CardHost["render"] | undefined;
   readonly describeData: DescribeData | undefined;
   readonly children: ReactNode;
@@ -76,7 +71,7 @@ export function CardsProvider(props: CardsProviderProps): ReactNode {
   const send = useStableCallback((to: Row, body: string | Content) => {
     const describeOwn = (data: JsonValue) => endpoint && describe(data, endpoint.user ?? endpoint.address);
     const text = typeof body === "string" ? body : describedExcerpt({ content: body }, describeOwn);
-    drafts.reply({ to, body }, text, view.send, getSeen() ?? []);
+    drafts.reply({ to, body }, text, props.send, getSeen() ?? []);
   });
   const isOpen = takesReplies(props.writing, view);
   const host = useMemo(() => ({ render, isOpen, drafts, send }), [render, isOpen, drafts, send]);
@@ -122,8 +117,7 @@ const isSameCard = (one: CardProps, other: CardProps): boolean =>
 
 const Card = /* @__PURE__ */ memo(function Card({ data, thread, host, json, show }: CardProps): ReactNode {
   const { row, replies } = thread;
-  const [isNew, setIsNew] = useState(true);
-  useEffect(() => startTimer(() => setIsNew(false), INPUT_DELAY_MS), []);
+  const isNew = !useHasLasted(row.hash, INPUT_DELAY_MS);
   const hasReplied = useHasReplied(host.drafts, row);
   const canReply = host.isOpen && !isNew && !hasReplied && awaitsOwnReply(thread);
 

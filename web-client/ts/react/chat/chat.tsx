@@ -4,26 +4,21 @@
  */
 import { type ReactNode, type Ref, useId } from "react";
 import type { Address, AgentAddress, GroupAddress } from "../../rules/types.js";
-import { isOwn, partiesOf } from "../../conversations/rules/membership.js";
-import { postsNeeding } from "../../conversations/rules/needs_author.js";
 import type { Row } from "../../conversations/rules/types.js";
-import { useConnection, useReadable, useSession } from "../provider.js";
+import { useSession } from "../provider.js";
 import { useConversation } from "../use_conversations.js";
-import { useGuarded } from "./app_code.js";
 import { AutoDownloads } from "./auto_downloads.js";
 import { CardsProvider, type DataCard, type DescribeData } from "./cards.js";
 import { Composer } from "./composer.js";
-import { ExportPanel, useExport } from "./export.js";
-import { Faces, Names, Title } from "./names.js";
-import { Notices, useWarnings } from "./notices.js";
-import { useIsOverdue } from "./outcome.js";
+import { Header } from "./header.js";
+import { Notices } from "./notices.js";
 import type { ChatAppearance, Presenter } from "./presenter.js";
 import { withStyles } from "./styles.js";
 import { isFinal, noticesOf, offersBlock, writingOf } from "./rules/notices.js";
-import { Alert, Button, useTask } from "./task.js";
+import { Alert } from "./task.js";
 import { Timeline } from "./timeline.js";
-import { useLastingGap } from "./use_lasting_gap.js";
 import { useBeginAgain } from "./use_begin_again.js";
+import { useChatFacts } from "./use_chat_facts.js";
 import { type Attach, useFileDrop } from "./use_file_drop.js";
 import { usePresenter } from "./use_presenter.js";
 import { useReadProgress } from "./use_read_progress.js";
@@ -114,77 +109,40 @@ interface ConversationProps extends ChatProps {
 }
 
 function Conversation(props: ConversationProps): ReactNode {
-  const { address, own, show, isEnded = false, autoFocus = false, verifyUrl, title } = props;
-  const renderDetails = useGuarded("renderDetails", props.renderDetails);
-  const renderAfter = useGuarded("renderAfter", props.renderAfter);
-  const endpoint = useReadable();
-  const connection = useConnection();
+  const { address, own, show, isEnded: isEndedByApp = false, autoFocus = false } = props;
   const view = useConversation(address);
   const progress = useReadProgress(view);
-  const { scroller, isLoadingUnread, missed, goToMissed, dismissMissed, send } = progress;
-  const gap = useLastingGap(view);
-  // Behind an overdue post of hers, the next one will wait too. So she is told at once.
-  const isOverdue = useIsOverdue(view.rows.find(({ author, status }) => author === own && status !== "certified"));
-  const postsNeedingYou = isOverdue ? postsNeeding(own, view.rows, view.members).length : 0;
-  const facts = {
-    view: { ...view, gap },
-    connection,
-    warnings: useWarnings(address),
-    isEndedByApp: isEnded,
-    isLoadingUnread,
-    postsNeedingYou,
-    missed,
-  };
-  const others = partiesOf(view.members.filter((one) => endpoint && !isOwn(one, endpoint)));
+  const { scroller, isLoadingUnread, missed, goToMissed, dismissMissed, getSeen, send } = progress;
+  const facts = useChatFacts(address, own, { view, isEndedByApp, isLoadingUnread, missed });
+  // A card and the message field send in the same way.
+  const sender = { address, writing: writingOf(facts), getSeen, send };
   const keepFocus = (): void => scroller?.focus();
   // A buried post counts as shown once it is loaded, so a notice must not load a page out of her sight.
   const loadOlder = (): Promise<void> => view.loadOlder().then(() => scroller?.goTo(0));
-  const exporting = useExport(view, show);
   const beginAgain = useBeginAgain(view.members, props.onSelect);
-  const blocking = useTask(show);
   const titleId = useId();
-
-  const { words } = show;
   return (
     <div role="group" aria-labelledby={titleId}>
-      <div className="conclave-bar">
-        <Faces parties={others} show={show} />
-        <div>
-          <h2 id={titleId}>
-            {title && <Title text={title} />}
-            {others.length > 0 ? <Names parties={others} show={show} /> : !title && words.untitled}
-          </h2>
-        </div>
-        {offersBlock(facts) && <Button label={words.block} onPress={() => (keepFocus(), blocking.run(view.block))} />}
-        <Button label={words.export} onPress={exporting.start} isDisabled={!exporting.canStart} />
+      <Header
+        view={view}
+        title={props.title}
+        titleId={titleId}
+        canBlock={offersBlock(facts)}
+        verifyUrl={props.verifyUrl}
+        keepFocus={keepFocus}
+        show={show}
+      >
         {props.children}
-      </div>
-      <Alert text={blocking.failure} />
-      <div className="conclave-export" aria-live="polite">
-        <ExportPanel
-          state={exporting}
-          others={others}
-          verifyUrl={verifyUrl}
-          onClose={() => (keepFocus(), exporting.close())}
-          show={show}
-        />
-      </div>
+      </Header>
       <AutoDownloads view={view}>
-        <CardsProvider
-          address={address}
-          view={view}
-          writing={writingOf(facts)}
-          getSeen={progress.getSeen}
-          renderData={props.renderData}
-          describeData={props.describeData}
-        >
+        <CardsProvider {...sender} view={view} renderData={props.renderData} describeData={props.describeData}>
           <Timeline
             own={own}
             view={view}
             isFinal={isFinal(facts)}
             progress={progress}
-            renderDetails={renderDetails}
-            renderAfter={renderAfter}
+            renderDetails={props.renderDetails}
+            renderAfter={props.renderAfter}
             show={show}
           />
         </CardsProvider>
@@ -198,10 +156,7 @@ function Conversation(props: ConversationProps): ReactNode {
       {props.footer}
       {own !== undefined && view.error?.code !== "invalid-address" && (
         <Composer
-          address={address}
-          writing={writingOf(facts)}
-          getSeen={progress.getSeen}
-          send={send}
+          {...sender}
           onSubmit={progress.onAnswer}
           attachRef={props.attachRef}
           autoFocus={autoFocus}

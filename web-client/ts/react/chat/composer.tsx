@@ -12,18 +12,14 @@ import {
   useState,
 } from "react";
 import { safeFileName } from "../../rules/content/file_name.js";
-import type { Address } from "../../rules/types.js";
-import type { Row } from "../../conversations/rules/types.js";
-import type { ConversationActions } from "../../conversations/types.js";
 import { FileCard } from "./files.js";
 import type { Presenter } from "./presenter.js";
 import { RefusedFiles } from "./refused_files.js";
 import { addFiles, isTextPaste, type OfferedFile, type Refusals } from "./rules/attachments.js";
 import { isSendKey } from "./rules/enter_key.js";
-import type { Writing } from "./rules/notices.js";
 import { Alert, Button } from "./task.js";
 import { Unsent } from "./unsent.js";
-import { useDraft } from "./use_draft.js";
+import { type SenderProps, useDraft } from "./use_draft.js";
 import { type Attach, offeredFiles } from "./use_file_drop.js";
 
 const ATTACH_ICON = "M12 5v14M5 12h14";
@@ -54,12 +50,7 @@ function fitToText(field: HTMLTextAreaElement): void {
   frame.style.minHeight = "";
 }
 
-interface ComposerProps {
-  readonly address: Address;
-  readonly writing: Writing;
-  /** The rows that the person has seen; `undefined` while the conversation loads. */
-  readonly getSeen: () => readonly Row[] | undefined;
-  readonly send: ConversationActions["send"];
+interface ComposerProps extends SenderProps {
   readonly onSubmit: () => void;
   /** Gets the function that takes dropped files. */
   readonly attachRef: Ref<Attach | undefined>;

@@ -1,52 +1,11 @@
 /** Draws what `rules/notices.ts` has decided to tell the person, each with the buttons that answer it. */
-import { type ReactNode, useMemo } from "react";
-import type { Endpoint } from "../../endpoint/endpoint.js";
-import type { Address } from "../../rules/types.js";
-import { addressesOf } from "../../conversations/rules/address.js";
+import type { ReactNode } from "react";
 import type { ConversationActions } from "../../conversations/types.js";
-import { LiveValue } from "../../conversations/live.js";
-import type { LoadState } from "../../conversations/rules/load_state.js";
-import { useConnection, useEndpoint } from "../provider.js";
-import { useLive } from "../use_live.js";
+import { useConnection } from "../provider.js";
 import type { Presenter } from "./presenter.js";
-import { type Notice, type Warnings, warningsOf } from "./rules/notices.js";
+import type { Notice } from "./rules/notices.js";
 import { Alert, Button, useTask } from "./task.js";
 import type { ReadProgressState } from "./use_read_progress.js";
-
-const NO_WARNINGS: Warnings & LoadState = {
-  isLoading: false,
-  error: undefined,
-  changedKeys: [],
-  fullMembers: [],
-  isPaused: false,
-  isReadOnly: false,
-};
-
-function liveWarnings(endpoint: Endpoint, written: Address): LiveValue<typeof NO_WARNINGS> {
-  return new LiveValue(endpoint, {
-    initial: NO_WARNINGS,
-    async read() {
-      const { address } = addressesOf(written, endpoint.address);
-      return { ...NO_WARNINGS, ...warningsOf(endpoint.state, address, endpoint.address) };
-    },
-    watch(refresh) {
-      const stopping = new AbortController();
-      const follow = async (): Promise<void> => {
-        for await (const { kind } of endpoint.events({ signal: stopping.signal })) if (kind !== "post") refresh();
-      };
-      follow().catch(endpoint.log.onFailure("following the warnings of a chat"));
-      return () => stopping.abort();
-    },
-  });
-}
-
-export function useWarnings(address: Address): Warnings {
-  const endpoint = useEndpoint();
-  return useLive(
-    useMemo(() => endpoint && liveWarnings(endpoint, address), [endpoint, address]),
-    NO_WARNINGS,
-  );
-}
 
 function textOf(notice: Notice, show: Presenter): string {
   const { words } = show;

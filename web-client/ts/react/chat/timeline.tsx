@@ -4,7 +4,7 @@ import type { AgentAddress } from "../../rules/types.js";
 import { partyOfMember } from "../../conversations/rules/membership.js";
 import type { ConversationSnapshot, Row } from "../../conversations/rules/types.js";
 import type { ConversationActions } from "../../conversations/types.js";
-import { Guarded } from "./app_code.js";
+import { Guarded, useGuarded } from "./app_code.js";
 import { PostItem, type Signer } from "./post.js";
 import type { Presenter } from "./presenter.js";
 import { isProposed } from "./rules/outcome.js";
@@ -18,12 +18,14 @@ interface TimelineProps {
   /** Whether the chat is in a state that waiting does not change. */
   readonly isFinal: boolean;
   readonly progress: ReadProgressState;
-  readonly renderDetails: (row: Row) => ReactNode;
-  readonly renderAfter: (row: Row) => ReactNode;
+  readonly renderDetails: ((row: Row) => ReactNode) | undefined;
+  readonly renderAfter: ((row: Row) => ReactNode) | undefined;
   readonly show: Presenter;
 }
 
-export function Timeline({ own, view, isFinal, progress, renderDetails, renderAfter, show }: TimelineProps): ReactNode {
+export function Timeline({ own, view, isFinal, progress, show, ...props }: TimelineProps): ReactNode {
+  const renderDetails = useGuarded("renderDetails", props.renderDetails);
+  const renderAfter = useGuarded("renderAfter", props.renderAfter);
   const { rows, hasOlder, isLoading, error } = view;
   const { scroller } = progress;
   const { words } = show;

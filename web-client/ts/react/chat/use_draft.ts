@@ -3,10 +3,21 @@ import { useSyncExternalStore } from "react";
 import type { Address } from "../../rules/types.js";
 import { addressesOf } from "../../conversations/rules/address.js";
 import type { Row } from "../../conversations/rules/types.js";
+import type { ConversationActions } from "../../conversations/types.js";
 import { useProvidedSession } from "../provider.js";
 import type { Session } from "../session.js";
 import { DraftStore } from "./draft_store.js";
 import type { Draft } from "./rules/draft.js";
+import type { Writing } from "./rules/notices.js";
+
+/** What a component needs to send a post through the draft. */
+export interface SenderProps {
+  readonly address: Address;
+  readonly writing: Writing;
+  /** The rows that her post may name; `undefined` while the conversation loads. */
+  readonly getSeen: () => readonly Row[] | undefined;
+  readonly send: ConversationActions["send"];
+}
 
 const stores = /* @__PURE__ */ new WeakMap<Session, Map<string, DraftStore>>();
 

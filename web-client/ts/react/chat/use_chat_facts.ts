@@ -1,0 +1,74 @@
+/** `rules/notices.ts` decides what a chat says, and whether the person can write. This file collects its facts. Start at `useChatFacts`. */
+import { useMemo } from "react";
+import type { Endpoint } from "../../endpoint/endpoint.js";
+import type { Address, AgentAddress } from "../../rules/types.js";
+import { LiveValue } from "../../conversations/live.js";
+import { addressesOf } from "../../conversations/rules/address.js";
+import type { LoadState } from "../../conversations/rules/load_state.js";
+import { postsNeeding } from "../../conversations/rules/needs_author.js";
+import type { ConversationSnapshot } from "../../conversations/rules/types.js";
+import { useConnection, useEndpoint } from "../provider.js";
+import { useLive } from "../use_live.js";
+import { useIsOverdue } from "./outcome.js";
+import { type ChatFacts, type Warnings, warningsOf } from "./rules/notices.js";
+import { useHasLasted } from "./use_has_lasted.js";
+
+/** After an absence, a view shows the newest posts first, and those above them mostly follow within a second. */
+const GAP_DELAY_MS = 1_500;
+
+const NO_WARNINGS: Warnings & LoadState = {
+  isLoading: false,
+  error: undefined,
+  changedKeys: [],
+  fullMembers: [],
+  isPaused: false,
+  isReadOnly: false,
+};
+
+function liveWarnings(endpoint: Endpoint, written: Address): LiveValue<typeof NO_WARNINGS> {
+  return new LiveValue(endpoint, {
+    initial: NO_WARNINGS,
+    async read() {
+      const { address } = addressesOf(written, endpoint.address);
+      return { ...NO_WARNINGS, ...warningsOf(endpoint.state, address, endpoint.address) };
+    },
+    watch(refresh) {
+      const stopping = new AbortController();
+      const follow = async (): Promise<void> => {
+        for await (const { kind } of endpoint.events({ signal: stopping.signal })) if (kind !== "post") refresh();
+      };
+      follow().catch(endpoint.log.onFailure("following the warnings of a chat"));
+      return () => stopping.abort();
+    },
+  });
+}
+
+function useWarnings(address: Address): Warnings {
+  const endpoint = useEndpoint();
+  return useLive(
+    useMemo(() => endpoint && liveWarnings(endpoint, address), [endpoint, address]),
+    NO_WARNINGS,
+  );
+}
+
+/** Returns the gap to warn of. The line among the posts shows at once. */
+export function useLastingGap({ gap }: Pick<ConversationSnapshot, "gap">): ConversationSnapshot["gap"] {
+  return useHasLasted(gap, gap === "loading" ? GAP_DELAY_MS : 0) ? gap : undefined;
+}
+
+export function useChatFacts(
+  address: Address,
+  own: AgentAddress | undefined,
+  known: Pick<ChatFacts, "view" | "isEndedByApp" | "isLoadingUnread" | "missed">,
+): ChatFacts {
+  const { view } = known;
+  // Behind an overdue post of hers, the next one will wait too. So she is told at once.
+  const isOverdue = useIsOverdue(view.rows.find(({ author, status }) => author === own && status !== "certified"));
+  return {
+    ...known,
+    view: { ...view, gap: useLastingGap(view) },
+    connection: useConnection(),
+    warnings: useWarnings(address),
+    postsNeedingYou: isOverdue ? postsNeeding(own, view.rows, view.members).length : 0,
+  };
+}
