@@ -63,7 +63,7 @@ interface CardsProviderProps extends SenderProps {
 }
 
 export function CardsProvider(props: CardsProviderProps): ReactNode {
-  const { view, getSeen, renderData, describeData } = props;
+  const { view, getShown, renderData, describeData } = props;
   const endpoint = useEndpoint();
   const drafts = useDraftStore(props.address);
   const render = useGuarded("renderData", renderData);
@@ -71,7 +71,7 @@ export function CardsProvider(props: CardsProviderProps): ReactNode {
   const send = useStableCallback((to: Row, body: string | Content) => {
     const describeOwn = (data: JsonValue) => endpoint && describe(data, endpoint.user ?? endpoint.address);
     const text = typeof body === "string" ? body : describedExcerpt({ content: body }, describeOwn);
-    drafts.reply({ to, body }, text, props.send, getSeen() ?? []);
+    drafts.reply({ to, body }, text, props.send, getShown() ?? []);
   });
   const isOpen = takesReplies(props.writing, view);
   const host = useMemo(() => ({ render, isOpen, drafts, send }), [render, isOpen, drafts, send]);

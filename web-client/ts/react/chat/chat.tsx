@@ -111,11 +111,11 @@ interface ConversationProps extends ChatProps {
 function Conversation(props: ConversationProps): ReactNode {
   const { address, own, show, isEnded: isEndedByApp = false, autoFocus = false } = props;
   const view = useConversation(address);
-  const progress = useReadProgress(view);
-  const { scroller, isLoadingUnread, missed, goToMissed, dismissMissed, getSeen, send } = progress;
+  const reading = useReadProgress(view);
+  const { scroller, isLoadingUnread, missed, goToMissed, dismissMissed, getShown, send } = reading;
   const facts = useChatFacts(address, own, { view, isEndedByApp, isLoadingUnread, missed });
   // A card and the message field send in the same way.
-  const sender = { address, writing: writingOf(facts), getSeen, send };
+  const sender = { address, writing: writingOf(facts), getShown, send };
   const keepFocus = (): void => scroller?.focus();
   // A buried post counts as shown once it is loaded, so a notice must not load a page out of her sight.
   const loadOlder = (): Promise<void> => view.loadOlder().then(() => scroller?.goTo(0));
@@ -140,7 +140,7 @@ function Conversation(props: ConversationProps): ReactNode {
             own={own}
             view={view}
             isFinal={isFinal(facts)}
-            progress={progress}
+            reading={reading}
             renderDetails={props.renderDetails}
             renderAfter={props.renderAfter}
             show={show}
@@ -157,7 +157,7 @@ function Conversation(props: ConversationProps): ReactNode {
       {own !== undefined && view.error?.code !== "invalid-address" && (
         <Composer
           {...sender}
-          onSubmit={progress.onAnswer}
+          onSubmit={reading.onAnswer}
           attachRef={props.attachRef}
           autoFocus={autoFocus}
           show={show}

@@ -59,7 +59,7 @@ interface ComposerProps extends SenderProps {
 }
 
 export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerProps): ReactNode {
-  const { address, writing, getSeen, send, onSubmit, attachRef, autoFocus, show } = props;
+  const { address, writing, getShown, send, onSubmit, attachRef, autoFocus, show } = props;
   const { words } = show;
   const [draft, store] = useDraft(address);
   const [refusals, setRefusals] = useState<Refusals | undefined>(undefined);
@@ -87,11 +87,11 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
       field.current?.focus();
     }
     setRefusals(undefined);
-    if (store.submit(send, getSeen() ?? [])) onSubmit();
+    if (store.submit(send, getShown() ?? [])) onSubmit();
   }
   function setFiles(files: readonly File[], refused?: Refusals): void {
     setRefusals(refused);
-    store.edit({ files }, getSeen());
+    store.edit({ files }, getShown());
     focusUnlessTouch(field.current);
   }
   function attach(offered: readonly OfferedFile[]): void {
@@ -159,7 +159,7 @@ export const Composer = /* @__PURE__ */ memo(function Composer(props: ComposerPr
           enterKeyHint="enter"
           aria-label={words.message}
           aria-invalid={draft.isTooLong}
-          onChange={({ target }) => store.edit({ text: target.value }, getSeen())}
+          onChange={({ target }) => store.edit({ text: target.value }, getShown())}
           onPaste={onPaste}
           onCompositionStart={() => (isComposing.current = true)}
           onCompositionEnd={() => (isComposing.current = false)}

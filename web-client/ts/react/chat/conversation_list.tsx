@@ -13,6 +13,7 @@ import { Faces, Names, Title } from "./names.js";
 import { useIsOverdue } from "./outcome.js";
 import type { ChatAppearance, Presenter } from "./presenter.js";
 import { withStyles } from "./styles.js";
+import { lineStatusOf } from "./rules/line_status.js";
 import { timesOf } from "./rules/post.js";
 import { Alert, Button } from "./task.js";
 import { useDraft } from "./use_draft.js";
@@ -68,17 +69,6 @@ function Preview({
   );
 }
 
-function markOf(
-  { isEnded, isInvitation }: ConversationSummary,
-  { needsYou, isEarlier }: { readonly needsYou: boolean; readonly isEarlier: boolean },
-  { words }: Presenter,
-): string | undefined {
-  if (isEnded) return words.isEnded;
-  if (isEarlier && !isInvitation) return words.earlierDevice;
-  if (needsYou) return words.isNeedingYou;
-  return isInvitation ? words.isInvitation : undefined;
-}
-
 interface LineItemProps extends LineWording, Pick<ConversationListProps, "onSelect"> {
   readonly isSelected: boolean;
   readonly isEarlier: boolean;
@@ -98,9 +88,9 @@ const LineItem = /* @__PURE__ */ memo(function LineItem({
   const { address, sharedAddress, members, last, unread } = summary;
   const { words } = show;
   // An upload can fail while the person looks at another conversation.
-  const hasFailed = useDraft(address)[0].unsent.some(({ state }) => state.kind === "failed");
+  const [{ hasFailed }] = useDraft(address);
   const needsYou = useIsOverdue(summary.postNeedingYou);
-  const mark = hasFailed ? words.notSent : markOf(summary, { needsYou, isEarlier }, show);
+  const status = lineStatusOf(summary, { hasFailed, isEarlier, needsYou });
   // A line has no room to say that a date is only its author's word.
   const time = last && timesOf(last).time;
   const title = titleOf(summary);
@@ -116,7 +106,7 @@ const LineItem = /* @__PURE__ */ memo(function LineItem({
         <Faces parties={members} show={show} />
         {title && <Title text={title} />}
         <Names parties={members} show={show} />
-        <span className="conclave-when">{mark === undefined ? time && show.time(time) : <b>{mark}</b>}</span>
+        <span className="conclave-when">{status === undefined ? time && show.time(time) : <b>{words[status]}</b>}</span>
         <span className="conclave-last">
           {last?.isRetired && <b className="conclave-caution">{words.isRetired} </b>}
           <Preview summary={summary} describeData={describeData} show={show} />

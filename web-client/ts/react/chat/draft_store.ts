@@ -89,8 +89,7 @@ export class DraftStore {
 
   #set(draft: Draft): void {
     this.#draft = draft;
-    if (draft.unsent.some(({ state }) => state.kind === "failed"))
-      addEventListener("beforeunload", this.#askBeforeLeaving);
+    if (draft.hasFailed) addEventListener("beforeunload", this.#askBeforeLeaving);
     else removeEventListener("beforeunload", this.#askBeforeLeaving);
     for (const listener of [...this.#listeners]) listener();
   }

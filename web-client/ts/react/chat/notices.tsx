@@ -62,9 +62,9 @@ function choicesOf(notice: Notice, actions: NoticeActions, retry: () => void, { 
     case "full":
       return [[words.allow, actions.accept]];
     case "buried":
-      return [[words.showBuried, actions.loadOlder]];
+      return [[words.goToUnseen, actions.loadOlder]];
     case "missed": {
-      const goTo: Choice = [words.showBuried, actions.goToMissed];
+      const goTo: Choice = [words.goToUnseen, actions.goToMissed];
       return notice.canDismiss ? [goTo, [words.markRead, actions.dismissMissed]] : [goTo];
     }
     case "newer":

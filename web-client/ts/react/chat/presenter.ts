@@ -16,7 +16,7 @@ export interface ChatAppearance {
   readonly className?: string | undefined;
 }
 
-/** A group can have 32 members, and a line has room for a few. */
+/** A group can have 32 members, and a drop thousands of files. A line has room for a few. */
 const NAMES_MAX = 3;
 
 const DATE_PARTS = {
@@ -66,11 +66,15 @@ export class Presenter {
     return this.list(parties.map((party) => this.name(party)));
   }
 
-  /** Like `names`, but ends a long list with a count. */
+  /** Like `list`, but ends a long list with a count. */
+  shortList<Item>(items: readonly Item[], nameOf: (item: Item) => string): string {
+    if (items.length <= NAMES_MAX) return this.list(items.map(nameOf));
+    const named = items.slice(0, NAMES_MAX - 1).map(nameOf);
+    return this.list([...named, this.words.others(items.length - named.length)]);
+  }
+
   someNames(parties: readonly Party[]): string {
-    if (parties.length <= NAMES_MAX) return this.names(parties);
-    const named = parties.slice(0, NAMES_MAX - 1).map((party) => this.name(party));
-    return this.list([...named, this.words.others(parties.length - named.length)]);
+    return this.shortList(parties, (party) => this.name(party));
   }
 
   /** Gives the day too, unless it is today. */

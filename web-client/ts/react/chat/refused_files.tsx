@@ -6,9 +6,6 @@ import type { Presenter } from "./presenter.js";
 import { ATTACHMENTS_MAX, type RefusalReason, type Refusals } from "./rules/attachments.js";
 import { Alert } from "./task.js";
 
-/** One drop can have thousands of files. */
-const NAMES_MAX = 3;
-
 interface RefusedFilesProps {
   readonly refusals: Refusals;
   readonly show: Presenter;
@@ -22,8 +19,7 @@ export function RefusedFiles({ refusals, show }: RefusedFilesProps): ReactNode {
     "too-many": words.fileCountLimit(ATTACHMENTS_MAX),
   };
   return Array.from(refusals, ([reason, files]) => {
-    const names = files.slice(0, NAMES_MAX).map(({ name }) => safeFileName(name));
-    const refused = words.notAttached(show.list(names), files.length - names.length);
+    const refused = words.notAttached(show.shortList(files, ({ name }) => safeFileName(name)));
     return <Alert key={reason} text={`${refused} ${advice[reason]}`} />;
   });
 }

@@ -17,17 +17,17 @@ interface TimelineProps {
   readonly view: ConversationSnapshot & ConversationActions;
   /** Whether the chat is in a state that waiting does not change. */
   readonly isFinal: boolean;
-  readonly progress: ReadProgressState;
+  readonly reading: ReadProgressState;
   readonly renderDetails: ((row: Row) => ReactNode) | undefined;
   readonly renderAfter: ((row: Row) => ReactNode) | undefined;
   readonly show: Presenter;
 }
 
-export function Timeline({ own, view, isFinal, progress, show, ...props }: TimelineProps): ReactNode {
+export function Timeline({ own, view, isFinal, reading, show, ...props }: TimelineProps): ReactNode {
   const renderDetails = useGuarded("renderDetails", props.renderDetails);
   const renderAfter = useGuarded("renderAfter", props.renderAfter);
   const { rows, hasOlder, isLoading, error } = view;
-  const { scroller } = progress;
+  const { scroller } = reading;
   const { words } = show;
   const members = useMemo((): Signer[] => {
     const all = view.members.map((one) => ({ agent: one.agent, party: partyOfMember(one), isOwn: one.agent === own }));
@@ -41,7 +41,7 @@ export function Timeline({ own, view, isFinal, progress, show, ...props }: Timel
   const goTo = useGoTo(view, scroller);
   const asides = rows.map((row) => renderAfter(row));
   const items = rows.map((row, index) => {
-    const isFirstNew = row.key === progress.firstNew;
+    const isFirstNew = row.key === reading.firstNew;
     return (
       <Fragment key={row.key}>
         {row.followsGap && <li className="conclave-gap">{words.gap}</li>}
@@ -89,12 +89,12 @@ export function Timeline({ own, view, isFinal, progress, show, ...props }: Timel
   return (
     <div className="conclave-timeline">
       <div
-        ref={progress.ref}
+        ref={reading.ref}
         className="conclave-scroller"
         role="log"
         tabIndex={0}
         onKeyDown={onEndKey}
-        aria-busy={isLoading || progress.isLoadingUnread}
+        aria-busy={isLoading || reading.isLoadingUnread}
         aria-label={words.posts}
         aria-description={words.postsKeys}
       >
@@ -106,8 +106,8 @@ export function Timeline({ own, view, isFinal, progress, show, ...props }: Timel
           </ol>
         </div>
       </div>
-      {progress.unseen > 0 && (
-        <Button label={words.newPosts(progress.unseen)} onPress={andFocus(() => scroller?.follow())} isPrimary />
+      {reading.unseenBelow > 0 && (
+        <Button label={words.newPosts(reading.unseenBelow)} onPress={andFocus(() => scroller?.follow())} isPrimary />
       )}
     </div>
   );

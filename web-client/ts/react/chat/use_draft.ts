@@ -15,7 +15,7 @@ export interface SenderProps {
   readonly address: Address;
   readonly writing: Writing;
   /** The rows that her post may name; `undefined` while the conversation loads. */
-  readonly getSeen: () => readonly Row[] | undefined;
+  readonly getShown: () => readonly Row[] | undefined;
   readonly send: ConversationActions["send"];
 }
 

@@ -19,13 +19,13 @@ export interface ReadProgressState {
   /** Whether older pages with unread posts are still being loaded. */
   readonly isLoadingUnread: boolean;
   /** The `shown` of a post that she begins now; `undefined` while the conversation or its unread pages load. */
-  readonly getSeen: () => readonly Row[] | undefined;
+  readonly getShown: () => readonly Row[] | undefined;
   /** How many posts of others lie below what the person has seen. */
-  readonly unseen: number;
+  readonly unseenBelow: number;
   readonly missed: ChatFacts["missed"];
   readonly goToMissed: () => Promise<void>;
   readonly dismissMissed: () => Promise<void>;
-  /** The view's `send`. While the store is checked no row looks unread, so this checks again what `getSeen` has returned. */
+  /** The view's `send`. While the store is checked no row looks unread, so this checks again what `getShown` has returned. */
   readonly send: ConversationActions["send"];
   readonly firstNew: string | undefined;
   /** Call this when the person has sent a post. */
@@ -103,7 +103,7 @@ export function useReadProgress(view: ConversationSnapshot & ConversationActions
     if (isDue && !isLoadingUnread && log) markRead(seen).catch(log.onFailure("marking posts as read"));
   }, [isDue, isLoadingUnread, log, markRead, seen]);
 
-  const getSeen = useStableCallback(() =>
+  const getShown = useStableCallback(() =>
     view.isLoading || isLoadingUnread ? undefined : latest.current.shownOf(rows),
   );
   const send: ConversationActions["send"] = useStableCallback((content, options) =>
@@ -119,9 +119,9 @@ export function useReadProgress(view: ConversationSnapshot & ConversationActions
     ref,
     scroller,
     isLoadingUnread,
-    getSeen,
+    getShown,
     // At the end, only the page around the chat hides posts, and no button of ours would show them.
-    unseen: scroller?.isAtEnd ? 0 : progress.countBelow(rows),
+    unseenBelow: scroller?.isAtEnd ? 0 : progress.countBelow(rows),
     missed: firstMissed && { canDismiss: dismissible.length > 0 },
     goToMissed: async () => firstMissed && scroller?.goTo(rows.indexOf(firstMissed), "start"),
     dismissMissed: () => markRead(dismissible),

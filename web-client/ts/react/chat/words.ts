@@ -14,7 +14,7 @@ export interface ChatWords {
   readonly tag: (party: Party) => string | undefined;
   /** The name of the own user. */
   readonly you: string;
-  /** Ends a long list of names. `count` is at least 2. */
+  /** Ends a long list of members or files. `count` is at least 2. */
   readonly others: (count: number) => string;
   /** Explains a failure. A `ConclaveError` has a `code` to translate. */
   readonly error: (error: unknown) => string;
@@ -131,8 +131,8 @@ export interface ChatWords {
   readonly dropHere: string;
   /** The same, if the person cannot write. */
   readonly noDrop: string;
-  /** Names the first files that were left out, and counts the others. One of the next three follows. */
-  readonly notAttached: (files: string, more: number) => string;
+  /** Names the files that were left out. One of the next three follows. */
+  readonly notAttached: (files: string) => string;
   /** For a dropped or pasted folder. */
   readonly noFolders: string;
   /** For a file that is too large. */
@@ -248,7 +248,7 @@ export interface ChatWords {
   /** The button that gives up reading those. */
   readonly markRead: string;
   /** The button that scrolls to `buried` or `missed` posts. */
-  readonly showBuried: string;
+  readonly goToUnseen: string;
   /** Warns before she writes below a `gap`. */
   readonly belowGap: string;
 }
@@ -375,7 +375,7 @@ export const CHAT_WORDS: ChatWords = {
   attached: (count) => `${count} files attached`,
   dropHere: "Drop files to attach them",
   noDrop: "Files cannot be attached here",
-  notAttached: (files, more) => `Not attached: ${files}${more > 0 ? ` (and ${more} more)` : ""}.`,
+  notAttached: (files) => `Not attached: ${files}.`,
   noFolders: "Choose the files in a folder, or make a ZIP file of it.",
   fileSizeLimit: (size) => `A file may have up to ${size}.`,
   fileCountLimit: (count) => `A post may have up to ${count} files.`,
@@ -442,6 +442,6 @@ export const CHAT_WORDS: ChatWords = {
   buried: "There are older posts that you have not seen. If you write now, your post will say so.",
   missed: "You have not seen some posts above. If you write now, your post will say so.",
   markRead: "Mark as read",
-  showBuried: "Go to them",
+  goToUnseen: "Go to them",
   belowGap: "Some posts above are not shown yet. If you write now, your post will say that you had not seen them all.",
 };

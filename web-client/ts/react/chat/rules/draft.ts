@@ -68,6 +68,10 @@ export class Draft {
     return isBlank(this.#field) && this.unsent.length === 0;
   }
 
+  get hasFailed(): boolean {
+    return this.unsent.some(({ state }) => state.kind === "failed");
+  }
+
   get isTooLong(): boolean {
     return new TextEncoder().encode(JSON.stringify(this.text)).length > CONTENT_BYTES_MAX - CONTEXT_BYTES;
   }
