@@ -134,7 +134,12 @@ test("hostile data is shown as JSON, and no callback that throws removes the app
   await using eve = await Endpoint.open(optionsOf("eve"));
   await eve.send(ann.address, [data(null), data({ price: { secret: 1 } })]);
   const fail = () => assert.fail("secret");
-  const page = draw(t, eve.address, { titleOf: fail, renderAfter: fail, renderDetails: () => h(fail) });
+  const page = draw(t, eve.address, {
+    title: { secret: 1 },
+    titleOf: fail,
+    renderAfter: fail,
+    renderDetails: () => h(fail),
+  });
   (await page.find(".conclave-post > details")).open = true;
   const props = ["describeData", "renderAfter", "renderData", "renderDetails", "titleOf"];
   const warned = () => warnings.flatMap((line) => props.filter((prop) => line.includes(prop)));

@@ -1,17 +1,25 @@
-/**
- * An app's callbacks get what strangers wrote, and may throw on it. React would then remove the whole app, at every visit. So the chat
- * calls them only through this file, which logs a warning and lets the default stand.
- */
-import { Component, type ReactNode, useMemo } from "react";
+/** A fault in an app's props must not remove the app. These hooks and this boundary log a warning, and let the default stand. */
+import { Component, type ReactNode, useCallback } from "react";
 import type { Log } from "../../rules/log/log.js";
 import { useReadable } from "../provider.js";
-import { warnOnce } from "./warn_once.js";
+import { asText, callApp, type OnInvalid, reasonOf } from "./rules/app_calls.js";
 
 type Prop = "renderData" | "renderDetails" | "renderAfter" | "describeData" | "titleOf";
 
-/** The error's message may quote a post, so only its name is logged. */
-function warn(log: Log | undefined, prop: Prop, error: unknown): void {
-  if (log) warnOnce(log, prop, `it threw ${error instanceof Error ? error.name : typeof error}`);
+/** The values that each log was warned of. A fault comes again at every render, and must not fill the log. */
+const warned = /* @__PURE__ */ new WeakMap<Log, Set<string>>();
+
+/** There is no log until the endpoint opens. The function then changes, so its users find the same faults again. */
+export function useOnInvalid(): OnInvalid {
+  const log = useReadable()?.log;
+  return useCallback(
+    (value, reason) => {
+      if (log === undefined || warned.get(log)?.has(value)) return;
+      warned.set(log, new Set(warned.get(log)).add(value));
+      log.warn("the chat shows a default in place of an invalid value", { value, reason });
+    },
+    [log],
+  );
 }
 
 /** Wraps a callback, so that it returns `undefined` in place of throwing. */
@@ -19,35 +27,20 @@ export function useGuarded<Args extends unknown[], Result>(
   prop: Prop,
   callback: ((...args: Args) => Result) | undefined,
 ): (...args: Args) => Result | undefined {
-  const log = useReadable()?.log;
-  return useMemo(
-    () =>
-      (...args) => {
-        try {
-          return callback?.(...args);
-        } catch (error) {
-          warn(log, prop, error);
-          return undefined;
-        }
-      },
-    [log, prop, callback],
+  const onInvalid = useOnInvalid();
+  return useCallback(
+    (...args) => callApp(prop, () => callback?.(...args), onInvalid)?.result,
+    [prop, callback, onInvalid],
   );
 }
 
-/** For a callback that returns words. It may pass on a field of a stranger's data, which need not be a string. */
+/** For a callback that returns words. */
 export function useGuardedText<Args extends unknown[]>(
   prop: Prop,
   callback: ((...args: Args) => unknown) | undefined,
 ): (...args: Args) => string | undefined {
   const guarded = useGuarded(prop, callback);
-  return useMemo(
-    () =>
-      (...args) => {
-        const text = guarded(...args);
-        return typeof text === "string" && text !== "" ? text : undefined;
-      },
-    [guarded],
-  );
+  return useCallback((...args) => asText(guarded(...args)), [guarded]);
 }
 
 interface GuardedProps {
@@ -63,7 +56,7 @@ interface BoundaryState {
   readonly hasFailed: boolean;
 }
 
-class ErrorBoundary extends Component<GuardedProps & { readonly log: Log | undefined }, BoundaryState> {
+class ErrorBoundary extends Component<GuardedProps & { readonly onInvalid: OnInvalid }, BoundaryState> {
   override state = { resetKey: this.props.resetKey, hasFailed: false };
 
   static getDerivedStateFromError(): Partial<BoundaryState> {
@@ -75,7 +68,7 @@ class ErrorBoundary extends Component<GuardedProps & { readonly log: Log | undef
   }
 
   override componentDidCatch(error: unknown): void {
-    warn(this.props.log, this.props.prop, error);
+    this.props.onInvalid(this.props.prop, reasonOf(error));
   }
 
   override render(): ReactNode {
@@ -85,5 +78,5 @@ class ErrorBoundary extends Component<GuardedProps & { readonly log: Log | undef
 
 /** Surrounds what a callback has returned: its components run later, and can throw too. */
 export function Guarded(props: GuardedProps): ReactNode {
-  return <ErrorBoundary {...props} log={useReadable()?.log} />;
+  return <ErrorBoundary {...props} onInvalid={useOnInvalid()} />;
 }

@@ -14,6 +14,7 @@ import { Header } from "./header.js";
 import { Notices } from "./notices.js";
 import type { ChatAppearance, Presenter } from "./presenter.js";
 import { withStyles } from "./styles.js";
+import { asText } from "./rules/app_calls.js";
 import { isFinal, noticesOf, offersBlock, writingOf } from "./rules/notices.js";
 import { Alert } from "./task.js";
 import { Timeline } from "./timeline.js";
@@ -125,7 +126,7 @@ function Conversation(props: ConversationProps): ReactNode {
     <div role="group" aria-labelledby={titleId}>
       <Header
         view={view}
-        title={props.title}
+        title={asText(props.title)}
         titleId={titleId}
         canBlock={offersBlock(facts)}
         verifyUrl={props.verifyUrl}

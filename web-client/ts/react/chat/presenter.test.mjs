@@ -33,6 +33,12 @@ test("a word that fails for one user still names the others, and a tag may be le
   assert.deepEqual(invalid, ["words.party"]);
 });
 
+test("the message of a word's error is not reported, because it may quote a name or a file", () => {
+  const reasons = [];
+  new Presenter({ words: { party: fail } }, new Date(0), (_, reason) => reasons.push(reason)).name("user:a");
+  assert.deepEqual(reasons, ["it threw Error"]);
+});
+
 test("an invalid locale, or words that are no object, give the defaults", () => {
   const textsOf = ({ show }) => [show.time(1), show.size(1_500), show.names(["user:a", "user:b"])];
   for (const props of [{ locale: "de_CH" }, { locale: "" }, { locale: null }, { words: null }, { words: "de" }]) {

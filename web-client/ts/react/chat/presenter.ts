@@ -3,7 +3,8 @@ import { isTime } from "../../rules/content/fields.js";
 import { markHidden } from "../../rules/content/hidden.js";
 import type { Party } from "../../rules/types.js";
 import { describeError } from "../../rules/util/foreign_error.js";
-import { checkedWords, type OnInvalid } from "./rules/custom_words.js";
+import type { OnInvalid } from "./rules/app_calls.js";
+import { checkedWords } from "./rules/custom_words.js";
 import { CHAT_WORDS, type ChatWords } from "./words.js";
 
 /** The props that {@link Chat} and {@link ConversationList} share. */

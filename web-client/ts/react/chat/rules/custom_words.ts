@@ -1,14 +1,8 @@
-/**
- * An app's words often come from a table or a translation library, which can lack an entry. If that threw during a render, React would
- * remove the whole app. So every word of the app is checked here, and falls back to its default. Does no I/O.
- */
-import { describeError } from "../../../rules/util/foreign_error.js";
+/** Checks every word that an app has given, and falls back to its default. Does no I/O. */
+import { callApp, type OnInvalid } from "./app_calls.js";
 
 /** The only word that may return `undefined`. */
 const OPTIONAL_WORD = "tag";
-
-/** Is told each time that a value of the app is not used. `value` names it, as in `words.party`. */
-export type OnInvalid = (value: string, reason: string) => void;
 
 type WordFunction = (...values: unknown[]) => unknown;
 
@@ -29,13 +23,11 @@ export function checkedWords<Words extends object>(defaults: Words, custom: unkn
 function checkedWord(custom: object, name: string, fallback: unknown, onInvalid: OnInvalid): unknown {
   /** Runs code of the app. A getter is such code too. */
   function attempt(run: () => unknown, types: readonly string[], otherwise: () => unknown): unknown {
-    try {
-      const result = run();
-      if (types.includes(typeof result)) return result;
-      onInvalid(`words.${name}`, `expected a ${types.join(" or ")}, got ${result === null ? "null" : typeof result}`);
-    } catch (error) {
-      onInvalid(`words.${name}`, describeError(error));
-    }
+    const call = callApp(`words.${name}`, run, onInvalid);
+    if (call === undefined) return otherwise();
+    const { result } = call;
+    if (types.includes(typeof result)) return result;
+    onInvalid(`words.${name}`, `expected a ${types.join(" or ")}, got ${result === null ? "null" : typeof result}`);
     return otherwise();
   }
 
