@@ -319,4 +319,22 @@ describe("a chat in an app's page", () => {
     const warnings = await page.evaluate(() => window.warnings.join("\n"));
     assert.deepEqual(warnings.match(/(?<=value=)\S+/g).sort(), ["locale", "words.party"]);
   });
+
+  check("a sent text stays in sight until it has a row", async () => {
+    const text = "Never out of sight";
+    await field.fill(text);
+    const places = await field.evaluateHandle((field, text) => {
+      const places = [];
+      const shows = (box) => box.textContent.includes(text) && box.clientHeight > 0;
+      new MutationObserver(() => {
+        const box = [...document.querySelectorAll(".conclave-bubble, .conclave-unsent")].find(shows);
+        if (field.value === "" && box?.className !== places.at(-1)) places.push(box?.className);
+      }).observe(document.body, { subtree: true, childList: true });
+      return places;
+    }, text);
+    await field.press("Control+Enter");
+    await showsCertified(page, text);
+    await page.locator(".conclave-unsent").waitFor({ state: "detached" });
+    assert.deepEqual(await places.jsonValue(), ["conclave-unsent", "conclave-bubble"]);
+  });
 });

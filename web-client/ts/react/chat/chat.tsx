@@ -23,6 +23,7 @@ import { useChatFacts } from "./use_chat_facts.js";
 import { type Attach, useFileDrop } from "./use_file_drop.js";
 import { usePresenter } from "./use_presenter.js";
 import { useReadProgress } from "./use_read_progress.js";
+import { useSendUntilDrawn } from "./use_send_until_drawn.js";
 
 /** The props of {@link Chat}. */
 export interface ChatProps extends ChatAppearance {
@@ -113,7 +114,8 @@ function Conversation(props: ConversationProps): ReactNode {
   const { address, own, show, isEnded: isEndedByApp = false, autoFocus = false } = props;
   const view = useConversation(address);
   const reading = useReadProgress(view);
-  const { scroller, isLoadingUnread, missed, goToMissed, dismissMissed, getShown, send } = reading;
+  const { scroller, isLoadingUnread, missed, goToMissed, dismissMissed, getShown } = reading;
+  const send = useSendUntilDrawn(reading.send, view.rows);
   const facts = useChatFacts(address, own, { view, isEndedByApp, isLoadingUnread, missed });
   // A card and the message field send in the same way.
   const sender = { address, writing: writingOf(facts), getShown, send };

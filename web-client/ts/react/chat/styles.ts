@@ -282,9 +282,11 @@ const COMPOSER = `
 .conclave-unsent > p { max-height: 2lh; overflow: hidden; white-space: pre-wrap; }
 .conclave-unsent > .conclave-buttons > :first-child { flex: 1 10rem; width: auto; }
 .conclave-unsent[data-state="failed"] { border-color: var(--_danger); }
-/* Most posts are stored within milliseconds, and must not flash here. */
-.conclave-unsent[data-state="sending"] { animation: conclave-late 0s 0.4s backwards; }
-@keyframes conclave-late { from { max-height: 0; margin: 0; padding: 0; border-width: 0; } }
+/* Most posts have a row within milliseconds. Until then the text looks like that row, and no button flashes. */
+.conclave-unsent[data-state="sending"] { animation: conclave-like-row 0s 0.4s backwards; }
+.conclave-unsent[data-state="sending"] > .conclave-buttons { animation: conclave-late 0s 0.4s backwards; }
+@keyframes conclave-like-row { from { gap: 0; width: fit-content; max-width: 32rem; margin-inline-start: auto; padding-inline: 0.875rem; border-radius: calc(2.25 * var(--_radius)); } }
+@keyframes conclave-late { from { width: 0; height: 0; visibility: hidden; } }
 
 .conclave-field { display: flex; align-items: end; flex: none; margin-bottom: 0.75rem; padding: 0.25rem; border: 1px solid var(--_edge); border-radius: calc(3 * var(--_radius)); }
 .conclave-field:has(textarea:focus) { outline: 2px solid var(--_accent); outline-offset: -1px; }

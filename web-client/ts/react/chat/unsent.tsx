@@ -1,4 +1,4 @@
-/** A post that has left the message field and is not stored yet: its progress, or its failure, and what the person can do about it. */
+/** A post that has left the message field and has no row yet: its progress, or its failure, and what the person can do about it. */
 import type { ReactNode } from "react";
 import { hasCode } from "../../rules/errors.js";
 import { FileCard } from "./files.js";

@@ -106,9 +106,8 @@ export function useReadProgress(view: ConversationSnapshot & ConversationActions
   const getShown = useStableCallback(() =>
     view.isLoading || isLoadingUnread ? undefined : latest.current.shownOf(rows),
   );
-  const send: ConversationActions["send"] = useStableCallback((content, options) =>
-    view.send(content, { ...options, shown: latest.current.shownOf(rows, options?.shown) }),
-  );
+  const send: ConversationActions["send"] = (content, options) =>
+    view.send(content, { ...options, shown: latest.current.shownOf(rows, options?.shown) });
   const onAnswer = useStableCallback(() => {
     update(latest.current.answer());
     scroller?.follow();

@@ -10,7 +10,7 @@ import type { Row } from "../../../conversations/rules/types.js";
 /** The room that a post's context and framing take, if it counts announced posts of 31 members. */
 const CONTEXT_BYTES = 1_900;
 
-/** A stored reply has a row a moment later, so only the last few must be remembered. */
+/** A send can end before its reply has a row, if she has left the chat. Only the last few must be remembered. */
 const REPLIED_MAX = 16;
 
 /** What a card's button sends. */
@@ -19,7 +19,7 @@ export interface CardReply {
   readonly body: string | Content;
 }
 
-/** A post that has left the field or a card, and is not stored yet. */
+/** A post that has left the field or a card, and has no row yet. */
 export interface UnsentPost {
   readonly id: number;
   readonly text: string;
