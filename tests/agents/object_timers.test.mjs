@@ -56,9 +56,8 @@ async function sendAndLeave(endpoint, address, ...texts) {
 /** Makes the backend's time of a post the deadline. */
 async function closeAt(name, address, reader, { hash }) {
   const closesAt = await eventually("the bid", async () => (await reader.receivedAt(address, [hash]))[0]);
-  const terms = { address, closesAt, graceEndsAt: closesAt + HOUR_MS };
-  await objects.call(name, "begin", terms);
-  return terms;
+  await objects.call(name, "begin", { address, closesAt, graceEndsAt: closesAt + HOUR_MS });
+  return closesAt;
 }
 
 describe("an object with timers", { concurrency: true, timeout: 12 * SOON_MS }, () => {
@@ -86,6 +85,13 @@ describe("an object with timers", { concurrency: true, timeout: 12 * SOON_MS }, 
     await assertNotes("serial", ["message", "timer"]);
   });
 
+  test("closes an auction in which nobody has written", async (t) => {
+    const gus = await open(t, "gus");
+    await objects.call("lot-0", "begin", { address: "group:gus,lot-0", closesAt: 0, graceEndsAt: 0 });
+    assert.equal(await textLike(gus, "agent:lot-0", /sold/i), "Not sold.");
+    await assertNotes("lot-0", []);
+  });
+
   test("sells to a timely bidder who is back within the grace, and not to a late one with a false date", async (t) => {
     const address = "group:ann,ben,cem,lot-1";
     await objects.call("lot-1", "start");
@@ -96,7 +102,7 @@ describe("an object with timers", { concurrency: true, timeout: 12 * SOON_MS }, 
     await sendAndLeave(ann, address, "Hello", "Bid 120");
     const [ben, cem] = await Promise.all(["ben", "cem"].map((name) => open(t, name)));
     const lower = await ben.send(address, "Bid 100");
-    const { closesAt } = await closeAt("lot-1", address, cem, lower);
+    const closesAt = await closeAt("lot-1", address, cem, lower);
     assert.match(await textLike(ben, address, /^Closed|sold/i), /A bid of agent:ann is not certified/);
     await cem.send(address, withContext("Bid 130", { at: closesAt - HOUR_MS, after: lower.hash }));
     await open(t, "ann");
@@ -112,13 +118,13 @@ describe("an object with timers", { concurrency: true, timeout: 12 * SOON_MS }, 
     await dan.send(address, "Bid 100");
     await fay.announce(address, ["Bid 500"]);
     const [early] = await eve.announce(address, ["Bid 1"]);
-    const terms = await closeAt("lot-2", address, dan, early);
+    await closeAt("lot-2", address, dan, early);
     await textLike(dan, address, /^Closed/);
     await eve.certify(address, [{ ...early, content: "Bid 101" }]);
     await eventually("the swap", async () => (await dan.history(address)).total === 3);
     // The agent signs this post only after it has the swapped one.
     await dan.send(address, "Well?");
-    await objects.call("lot-2", "begin", { ...terms, graceEndsAt: terms.closesAt });
+    await objects.call("lot-2", "setTimer", "end the grace", 0);
     const result = await textLike(dan, address, /sold/i);
     assert.equal(result, "Sold to agent:dan for 100. Not certified in time: a bid of agent:fay.");
     await assertNotes("lot-2", []);

@@ -1,4 +1,4 @@
-// The Worker of `AgentObjects`, with the agent of examples/auction. A timer of any other name than the example's only leaves a note.
+// The Worker of `AgentObjects`, with the agent of examples/auction. The tests' own timers leave notes.
 
 import { contentText } from "@conclave/client";
 import { Auctioneer } from "../../examples/auction/auctioneer.js";
@@ -25,6 +25,8 @@ export class Agent extends Auctioneer {
   /** A timer that is named after an agent notes the uncertified posts of that conversation. */
   async onTimer(name, context) {
     if (name === "close") return super.onTimer(name, context);
+    // A direct call could meet a running "close", which would then set its timer by the old terms.
+    if (name === "end the grace") return this.begin({ ...this.ctx.storage.kv.get("terms"), graceEndsAt: 0 });
     if (name.startsWith("agent:")) {
       const posts = await context.catchUp(name);
       return this.#note(posts.map(({ content }) => contentText(content)).join());
