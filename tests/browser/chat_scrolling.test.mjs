@@ -145,7 +145,8 @@ describe("a chat in another page", () => {
     while (!(await isAtEnd())) {
       const top = await inPage("log.scrollTop");
       await page.mouse.wheel(0, 240);
-      await waitFor(`log.scrollTop !== ${top}`);
+      // The list also reaches its end when the notice goes.
+      await until("the scroll", async () => (await inPage("log.scrollTop")) !== top || isAtEnd());
       await drawn(page);
     }
     await waitFor("view.unread === 0");

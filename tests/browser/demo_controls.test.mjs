@@ -109,6 +109,9 @@ describe("the demo's controls", () => {
     await alice.holds(["first", ...texts]);
     await alice.reload();
     await alice.holds(texts);
+    // The reload may have come before the last post was marked as read.
+    await drawn(alice.page);
+    await alice.page.locator(".conclave-badge").waitFor({ state: "detached" });
     const older = alice.page.getByRole("button", { name: "Show older posts" });
     const oldest = alice.page.getByText("post 0", { exact: true });
     await older.scrollIntoViewIfNeeded();

@@ -247,7 +247,10 @@ describe("the demo's playground", () => {
     await second.getByTestId("name-submit").click();
     await friend.say("may I join?");
     await friend.holds(["may I join?"]);
-    await page.locator(".conclave-line").filter({ hasText: "1 unread" }).click();
+    await page
+      .locator(".conclave-line")
+      .filter({ hasText: /may I join\?.*1 unread/ })
+      .click();
     await page.locator(".conclave-first-new").waitFor();
     await byId("show-signatures").check();
     await receipt("may I join?", "Signed by You, Ada, Ben, friend, and Tally");

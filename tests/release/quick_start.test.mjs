@@ -155,6 +155,7 @@ describe("the quick start", () => {
     await send(ann, "Lunch is on me");
     await lineOf(dana, ANN).click();
     await press(dana, "Accept");
+    await showsCertified(dana, "Lunch is on me");
     await send(dana, "I will remember that");
     for (const page of [ann, dana]) {
       await showsCertified(page, "I will remember that");

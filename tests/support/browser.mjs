@@ -3,7 +3,7 @@
 /** @import { BrowserContext, Page, Request } from "playwright-core" */
 import fs from "node:fs";
 import { chromium } from "playwright-core";
-import { drawn } from "./chat_page.mjs";
+import { send } from "./chat_page.mjs";
 import { SOON_MS, until } from "./until.mjs";
 
 const FLAGS = [
@@ -180,10 +180,8 @@ export class AgentWindow {
    * Submits a post without waiting for certification.
    * @param {string} text
    */
-  async say(text) {
-    await drawn(this.page);
-    await this.field.fill(text);
-    await this.sendButton.click();
+  say(text) {
+    return send(this.page, text);
   }
 
   /** The posts on the page, in their order, as text and stage. */

@@ -11,8 +11,11 @@ export const press = (page, name) =>
 
 /** @param {Page} page @param {string} text */
 export async function send(page, text) {
+  const field = page.getByRole("textbox", { name: "Message" });
+  // Unlike `drawn`, this outlasts a navigation, and waits for the chat.
+  await field.waitFor();
   await drawn(page);
-  await page.getByRole("textbox", { name: "Message" }).fill(text);
+  await field.fill(text);
   await press(page, "Send");
 }
 

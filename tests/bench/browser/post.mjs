@@ -57,6 +57,8 @@ class Reader {
     await until("the new conversation's line", () => this.#tab.call("select", this.#peers.address));
     const lines = Math.min(conversations, LINES_MAX);
     await until(`a list of ${lines}`, async () => (await this.#tab.call("lines")) === lines);
+    // Until then, the chat would stop at its first unread post, and not follow the next ones.
+    await until("the first post to be read", () => this.#tab.call("hasRead", textOf(this.#peers.posts)));
   }
 
   /** Resolves when the browser has ended all work for `count` new posts. */
