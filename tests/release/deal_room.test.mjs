@@ -198,7 +198,7 @@ describe("a dispute in the deal room", () => {
         const deal = await (
           await app.fetch(`/api/deals/${id}/record`, { headers: { cookie: `user=${SUPPORT}` } })
         ).json();
-        return deal.current === deal.conversations[number - 1]?.address;
+        return deal.current === deal.conversations[number - 1].address;
       });
     /** Opens the deal on a device that is not in it, until the Registry lists that device first. */
     async function glance(page) {
