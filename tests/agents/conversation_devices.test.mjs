@@ -40,7 +40,7 @@ function holdLongTimers(t, { clock }) {
 const withoutLookups = async (url, init) =>
   url.endsWith("/LookupUser") ? new Response(null, { status: 503 }) : fetch(url, init);
 
-test("`addressWith` takes the device that a user has opened last, and gives every member the same address", async () => {
+test("`addressWith` takes the device that a user has used last, and gives every member the same address", async () => {
   const dana = await device("dana", "pc");
   const desk = await device("lee", "desk");
   const tablet = await device("lee", "tablet");

@@ -41,7 +41,7 @@ export class Roster {
   }
 
   /**
-   * Another member's device may get retired or left, and no event says so. The pause between the lookups doubles from a minute to a day. When a post
+   * Another member may retire her device or move to another, and no event says so. The pause between the lookups doubles from a minute to a day. When a post
    * waits for a device, it begins again, and ends at an hour. It is `Infinity` if no other member is a device in use.
    */
   nextLookupInMs(members: readonly MemberFacts[], awaited: readonly AgentAddress[]): number {

@@ -122,7 +122,7 @@ export class Tray {
 
 const isOwnPage = (url: string): boolean => url.startsWith(`${new URL(scope.registration.scope).origin}/`);
 
-/** A link may be passed on. If it names this device too, a view on any other device refuses it, and begins no conversation of its own. */
+/** A link may be passed on. If it names this device too, a view on an outsider's device refuses it, and begins no conversation of its own. */
 const linkedAddress = (conversation: Address, own: AgentAddress): Address =>
   looksLikeDevice(own) ? addressesOf(conversation, own).sharedAddress : conversation;
 
