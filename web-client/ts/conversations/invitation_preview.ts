@@ -35,14 +35,14 @@ export class InvitationPreview {
   }
 
   /** Starts a fetch if one is due. Returns the start of the post if it is known, and when to call again. */
-  poll(invitation: Invitation | undefined): { text?: string; againInMs: number } {
+  poll(invitation: Invitation | undefined): { text?: string; nextInMs: number } {
     const state = this.#state;
-    if (!invitation?.isWaiting || state.phase === "fetching") return { againInMs: Infinity };
-    if (state.phase === "found") return { text: state.text, againInMs: Infinity };
-    const againInMs = state.dueAt - this.#endpoint.clock.monotonic();
-    if (againInMs > 0) return { againInMs };
+    if (!invitation?.isWaiting || state.phase === "fetching") return { nextInMs: Infinity };
+    if (state.phase === "found") return { text: state.text, nextInMs: Infinity };
+    const nextInMs = state.dueAt - this.#endpoint.clock.monotonic();
+    if (nextInMs > 0) return { nextInMs };
     void this.#fetch(invitation, state.failures + 1);
-    return { againInMs: Infinity };
+    return { nextInMs: Infinity };
   }
 
   /** The person has opened the conversation again. */

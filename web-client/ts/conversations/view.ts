@@ -308,7 +308,7 @@ export class View implements ConversationView {
     this.#refreshIn(
       isEnded
         ? Infinity
-        : Math.min(changesInMs, nextInMs, preview.againInMs, this.#roster.nextLookupInMs(members, awaited)),
+        : Math.min(changesInMs, nextInMs, preview.nextInMs, this.#roster.nextLookupInMs(members, awaited)),
     );
     const recollection = this.#recollection.current;
     const belowGap = hasOlder && recollection.hasBuried(loaded) ? rows[0] : undefined;
