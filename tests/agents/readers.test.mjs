@@ -361,7 +361,8 @@ test("the plain starter says that a post needs its author online again", async (
   const { rows } = await conversation(ann, ben.address).load();
   const row = { ...rows[0], author: ann.address, status: "sent", entry: undefined, needsAuthor: true };
   assert.match(postItem({ ...row, mine: true }).textContent, /needs you online again/);
-  assert.match(postItem({ ...row, mine: false }).textContent, /Waiting for ann/);
+  assert.match(postItem({ ...row, mine: false, receivedAt: 1 }).textContent, /Waiting for ann/);
+  assert.doesNotMatch(postItem({ ...row, mine: false, receivedAt: undefined }).textContent, /Waiting for/);
 });
 
 // This ends the conversation.

@@ -67,7 +67,8 @@ export function postItem(row, isChanged) {
       "receipt",
       [nameOf(author), time, entry && `#${entry.position + 1}`, state].filter(Boolean).join(" · "),
     ),
-    row.needsAuthor && waitLine(row),
+    // After an absence, the newest posts show first and have no time yet. They may have been certified long ago.
+    row.needsAuthor && (mine || receivedAt !== undefined) && waitLine(row),
   );
 }
 
