@@ -338,7 +338,8 @@ describe("the quick start", () => {
     ]);
     for (const page of [alice, bob]) await page.getByLabel("Message").waitFor();
     await alice.getByLabel("Message").fill("hello, Bob");
-    await press(alice, "Send");
+    // The button moves when the page learns that Bob has registered, so a click could miss it.
+    await alice.getByRole("button", { name: "Send", disabled: false }).press("Enter");
     await bob.getByRole("listitem").filter({ hasText: "hello, Bob" }).filter({ hasText: "certified" }).waitFor();
     await assertAccessible(bob);
 
