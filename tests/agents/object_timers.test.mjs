@@ -74,6 +74,10 @@ describe("an object with timers", { concurrency: true, timeout: 12 * SOON_MS }, 
     await assertNotes("sleeper", ["one,two"]);
   });
 
+  test("can set timers while the app lists its own keys", async () => {
+    assert.equal(await objects.call("lister", "setTimerForEachKey", Date.now() + HOUR_MS), 2);
+  });
+
   test("needs no start, and fires a timer again after a reset in it", async () => {
     await objects.call("crasher", "setTimer", "reset once", 0);
     await assertNotes("crasher", ["reset once", "reset once"]);

@@ -18,6 +18,18 @@ export class Agent extends Auctioneer {
     this.ctx.storage.kv.put("notes", [...this.notes(), text]);
   }
 
+  /** Returns the number of timers that it has set. */
+  async setTimerForEachKey(at) {
+    const { kv } = this.ctx.storage;
+    for (const key of ["deal:1", "deal:2"]) kv.put(key, at);
+    let count = 0;
+    for (const [key, dueAt] of kv.list({ prefix: "deal:" })) {
+      await this.setTimer(key, dueAt);
+      count += 1;
+    }
+    return count;
+  }
+
   alarmAt() {
     return this.ctx.storage.getAlarm();
   }

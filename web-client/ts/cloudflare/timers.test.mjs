@@ -1,17 +1,19 @@
 // Tests the stored timers of an `AgentObject`. tests/agents/object_timers.test.mjs runs them in workerd.
 
 import assert from "node:assert/strict";
+import { DatabaseSync } from "node:sqlite";
 import { test } from "node:test";
 import { ATTEMPTS_MAX, Timers, TIMERS_MAX } from "./timers.ts";
 
 function object(t) {
   t.mock.timers.enable({ apis: ["Date"] });
-  const kv = Object.assign(new Map(), { put: (key, value) => kv.set(key, value), list: () => kv.entries() });
-  const timers = new Timers({ kv });
+  const database = new DatabaseSync(":memory:");
+  const sql = { exec: (statement, ...values) => Iterator.from(database.prepare(statement).all(...values)) };
+  const timers = new Timers({ sql });
   const errors = [];
   const onError = ({ message }, { timer }) => errors.push(`${timer}: ${message}`);
   /** Moves the clock to the earliest timer, which a new instance then fires. */
-  const fire = (handle) => (t.mock.timers.setTime(timers.dueAt), new Timers({ kv }).fireNext(handle, onError));
+  const fire = (handle) => (t.mock.timers.setTime(timers.dueAt), new Timers({ sql }).fireNext(handle, onError));
   return { timers, errors, fire };
 }
 

@@ -7,10 +7,14 @@ import { ConclaveError, invalidOptions } from "../rules/errors.js";
 import type { LogFields } from "../rules/log/line.js";
 import { backoffMs, HOUR_MS } from "../rules/util/time.js";
 
-/** One row for each timer, under its name. */
-const PREFIX = "conclave.timer.";
+/**
+ * One row for each timer. They are no keys of `kv`, because an object can have only one iterator of `kv.list`: ours would end that of an
+ * app which sets a timer for each of its keys.
+ */
+const TABLE = "conclave.timers";
+const COLUMNS = "name TEXT PRIMARY KEY, dueAt REAL NOT NULL, attempts INTEGER NOT NULL";
 
-/** Finding the earliest timer reads them all. */
+/** SQLite reads them all to find the earliest. */
 export const TIMERS_MAX = 1_000;
 const NAME_LENGTH_MAX = 256;
 
@@ -19,6 +23,7 @@ export const ATTEMPTS_MAX = 15;
 const RETRY_MS = { first: 10_000, longest: 6 * HOUR_MS };
 
 interface Timer {
+  readonly name: string;
   /** When the next attempt is due, in milliseconds since the epoch. */
   readonly dueAt: number;
   /** How many attempts have begun since the app has set it. */
@@ -26,10 +31,10 @@ interface Timer {
 }
 
 export class Timers {
-  readonly #kv: ObjectStorage["kv"];
+  readonly #sql: ObjectStorage["sql"];
 
-  constructor({ kv }: ObjectStorage) {
-    this.#kv = kv;
+  constructor({ sql }: ObjectStorage) {
+    this.#sql = sql;
   }
 
   /** When the earliest timer is due, in milliseconds since the epoch; `Infinity` if there is none. */
@@ -43,13 +48,13 @@ export class Timers {
     if (typeof name !== "string" || name === "" || name.length > NAME_LENGTH_MAX)
       throw invalidOptions(`a timer's name has 1 to ${NAME_LENGTH_MAX} characters`);
     if (!Number.isFinite(dueAt)) throw invalidOptions("a timer's time is a `Date`, or milliseconds since the epoch");
-    if (this.#read(name) === undefined && this.#rows().length >= TIMERS_MAX)
+    if (this.#read(name) === undefined && this.#count() >= TIMERS_MAX)
       throw new ConclaveError("resource-exhausted", `an object has at most ${TIMERS_MAX} timers`);
-    this.#write(name, { dueAt, attempts: 0 });
+    this.#write({ name, dueAt, attempts: 0 });
   }
 
   delete(name: string): void {
-    this.#kv.delete(PREFIX + name);
+    this.#query(`DELETE FROM "${TABLE}" WHERE name = ?`, name);
   }
 
   /** Makes one attempt for the earliest timer, if that is due. Make one call at a time. */
@@ -80,23 +85,29 @@ export class Timers {
 
   #backOff(name: string, attempts: number): void {
     const waitMs = attempts < ATTEMPTS_MAX ? backoffMs(RETRY_MS, attempts) : 0;
-    this.#write(name, { dueAt: Date.now() + waitMs, attempts });
+    this.#write({ name, dueAt: Date.now() + waitMs, attempts });
   }
 
-  #earliest(): (Timer & { readonly name: string }) | undefined {
-    const timers = this.#rows().map(([key, timer]) => ({ name: key.slice(PREFIX.length), ...timer }));
-    return timers.sort((one, other) => one.dueAt - other.dueAt)[0];
+  #earliest(): Timer | undefined {
+    return this.#query<Timer>(`SELECT * FROM "${TABLE}" ORDER BY dueAt, name LIMIT 1`);
   }
 
-  #rows(): [key: string, timer: Timer][] {
-    return [...this.#kv.list<Timer>({ prefix: PREFIX, limit: TIMERS_MAX })];
+  #count(): number {
+    return this.#query<{ count: number }>(`SELECT count(*) AS count FROM "${TABLE}"`)?.count ?? 0;
   }
 
   #read(name: string): Timer | undefined {
-    return this.#kv.get<Timer>(PREFIX + name);
+    return this.#query<Timer>(`SELECT * FROM "${TABLE}" WHERE name = ?`, name);
   }
 
-  #write(name: string, timer: Timer): void {
-    this.#kv.put(PREFIX + name, timer);
+  #write({ name, dueAt, attempts }: Timer): void {
+    this.#sql.exec(`CREATE TABLE IF NOT EXISTS "${TABLE}" (${COLUMNS}) WITHOUT ROWID`);
+    this.#sql.exec(`INSERT OR REPLACE INTO "${TABLE}" VALUES (?, ?, ?)`, name, dueAt, attempts);
+  }
+
+  /** Returns the first row. The table is missing until the first timer, and after the app's `deleteAll`. */
+  #query<Row>(statement: string, ...values: unknown[]): Row | undefined {
+    const hasTable = this.#sql.exec("SELECT 1 FROM sqlite_master WHERE name = ?", TABLE).toArray().length > 0;
+    return hasTable ? (this.#sql.exec(statement, ...values).toArray()[0] as Row | undefined) : undefined;
   }
 }
