@@ -13,6 +13,7 @@ import { createRoot } from "react-dom/client";
 import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
 import { conversation, listDevices, retireDevice } from "../../target/client-package/dist/app.js";
 import { Chat, ConclaveProvider, ConversationList } from "../../target/client-package/dist/react.js";
+import { AutoDownloads, useIsAutoDownload } from "../../target/client-package/dist/react/chat/auto_downloads.js";
 import { useLastingGap } from "../../target/client-package/dist/react/chat/use_chat_facts.js";
 import { checkExport, reportText } from "../../target/client-package/dist/verify.js";
 import { DELAYED, Deployment, temporaryFolder } from "../support/deployment.mjs";
@@ -238,6 +239,24 @@ test("a file has the name under which it is saved", async (t) => {
   const file = await ben.attach(new File(["MZ"], "terms.pdf"));
   await say(ben, [{ ...file, value: { ...file.value, name: "terms.exe." } }]);
   await assertAllShow(t, { parts: [{ file: "terms.exe" }], marks: ["disguise"] });
+});
+
+test("a new post renders no picture again", (t) => {
+  const file = { name: "plan.png", type: "image/png", size: 1 };
+  const picture = { mine: true, parts: [{ kind: "file", file }] };
+  const Picture = t.mock.fn(() => String(useIsAutoDownload(file)));
+  const child = createElement(Picture);
+  const page = document.createElement("div");
+  const app = createRoot(page);
+  t.after(() => app.unmount());
+  function draw(...rows) {
+    const chat = createElement(AutoDownloads, { view: { rows } }, child);
+    flushSync(() => app.render(createElement(ConclaveProvider, { endpoint: ann }, chat)));
+    return [page.textContent, Picture.mock.callCount()];
+  }
+  assert.deepEqual(draw(picture), ["true", 1]);
+  assert.deepEqual(draw(picture, { parts: [] }), ["true", 1]);
+  assert.deepEqual(draw({ ...picture, isRetired: true }), ["false", 2]);
 });
 
 test("a link changes no word, and only the text in the chat has it", async (t) => {

@@ -4,9 +4,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { conversation, conversations } from "../../web-client/ts/app/conversations.ts";
+import { partsOf } from "../../web-client/ts/app/parts.ts";
 import { serve } from "../../web-client/ts/app/serve.ts";
 import { ConversationLoader } from "../../web-client/ts/conversations/loader.ts";
 import { RECOLLECTION, SEEN } from "../../web-client/ts/rules/conversation_keys.ts";
+import { userOfKey } from "../../web-client/ts/users/directory.ts";
 import { SOON } from "../support/year/checkers.mjs";
 import { Engine } from "../support/year/engine.mjs";
 import { identityOf, seedCrypto } from "../support/year/identity.mjs";
@@ -107,6 +109,21 @@ test("a device's post also costs the mark that it has counted, and no read", asy
   const { from, text, status } = page.view.get().rows.at(-1);
   assert.deepEqual([from, text, status], ["user:ann", "news", "certified"]);
   assert.deepEqual(page.taken(), { verifiedPosts: 0, acknowledge: 1, writeValue: 1 });
+});
+
+test("a post reads no list of devices for its line, however many members other groups have", async (t) => {
+  const { world, engine, authors } = await readerWith(1, "user:ann");
+  const { endpoint } = new Process(engine);
+  const list = conversations(endpoint);
+  list.subscribe(() => undefined);
+  await world.pass(SOON);
+  for (let other = 0; other < 100; other++) void partsOf(endpoint).directory.stored(`user:other-${other}`);
+  await world.pass(SECOND);
+  const reads = t.mock.method(endpoint.values, "get").mock;
+  void endpoint.send(authors[0].endpoint.address, "news", { until: "stored" });
+  await world.pass(SOON);
+  assert.equal(list.get().conversations[0].last.text, "news");
+  assert.deepEqual(reads.calls.map((call) => call.arguments[0]).filter(userOfKey), []);
 });
 
 test("a tab that has missed a post is right after the next one, and after a change of the owner", async () => {

@@ -31,7 +31,11 @@ function announced(count, length, clock = { monotonic: () => 0 }) {
     now: () => 2,
     clock,
   };
-  const people = { isBlocked: async () => false, membersOf: async () => [{ agent: BEN, device: "ok" }] };
+  const people = {
+    laterDevicesOf: async () => new Map(),
+    isBlocked: async () => false,
+    membersOf: async () => [{ agent: BEN, device: "ok" }],
+  };
   return { endpoint, people, sources: { current: () => source } };
 }
 

@@ -73,7 +73,9 @@ export class People {
     const later = new Map<AgentAddress, Device>();
     for (const { agent, user } of members) {
       if (user === undefined || user === this.#endpoint.user) continue;
-      const device = (await this.#directory.stored(user))?.find(({ isLastUsed }) => isLastUsed);
+      // Each line of the list asks at each post, and the directory caches the lists of only one large group.
+      const read = async () => (await this.#directory.stored(user))?.find(({ isLastUsed }) => isLastUsed);
+      const device = await this.#cache.get(keyOf(agent, "last used"), read);
       if (device && members.every((member) => member.agent !== device.agent)) later.set(agent, device);
     }
     return later;

@@ -37,6 +37,14 @@ function useContacts(rows: readonly Row[]): readonly Contact[] {
   return contacts;
 }
 
+/** Keeps an equal set. Otherwise each signature of a post would render every picture again. */
+function useStableSet<T>(next: ReadonlySet<T>): ReadonlySet<T> {
+  const [kept, setKept] = useState(next);
+  if (kept.size === next.size && [...next].every((item) => kept.has(item))) return kept;
+  setKept(next);
+  return next;
+}
+
 interface AutoDownloadsProps {
   readonly view: ConversationSnapshot;
   readonly children: ReactNode;
@@ -48,7 +56,7 @@ export function AutoDownloads({ view: { rows, invitation, isBlocked }, children 
     () => autoDownloads({ rows, invitation, isBlocked }, contacts),
     [rows, invitation, isBlocked, contacts],
   );
-  return <Files.Provider value={files}>{children}</Files.Provider>;
+  return <Files.Provider value={useStableSet(files)}>{children}</Files.Provider>;
 }
 
 /** Whether this part of a row may be downloaded without a click. */
