@@ -9,7 +9,7 @@ import { SOON } from "../support/year/checkers.mjs";
 import { Engine } from "../support/year/engine.mjs";
 import { identityOf, seedCrypto } from "../support/year/identity.mjs";
 import { Process } from "../support/year/process.mjs";
-import { DAY, HOUR, MINUTE } from "../support/year/scheduler.mjs";
+import { DAY, HOUR, MINUTE, SECOND } from "../support/year/scheduler.mjs";
 import { World } from "../support/year/world.mjs";
 
 function bensPage() {
@@ -41,9 +41,43 @@ test("an open view learns that its first post waits for a device whose user has 
 
   const lookups = t.mock.method(ben.userRegistry, "lookUp").mock;
   await world.pass(DAY);
-  assert.ok(lookups.callCount() <= 30, `${lookups.callCount()} lookups in a day`);
+  assert.ok(lookups.callCount() <= 40, `${lookups.callCount()} lookups in a day`);
   await done(new Process(world.engines.get(phone.address)));
   assert.deepEqual([view.get().rows[0].status, movesIn(view)], ["certified", []]);
+});
+
+/** Ben's first post waits for Ann's closed phone. */
+async function waitingPage() {
+  const page = bensPage();
+  const phone = page.open("phone", "user:ann");
+  await page.done(phone.close());
+  const view = await page.show(phone.address);
+  await page.done(view.send("hello"));
+  return { ...page, view };
+}
+
+test("while a first post waits, a move is noticed within a quarter of that wait", async () => {
+  for (const waitedMs of [12 * MINUTE, 16 * MINUTE, 20 * MINUTE]) {
+    const { world, open, view } = await waitingPage();
+    await world.pass(waitedMs - SOON);
+    const laptop = open("laptop", "user:ann");
+    await world.pass(waitedMs / 4 + SOON);
+    assert.deepEqual(movesIn(view), [laptop.address]);
+  }
+});
+
+test("a waiting view learns of a move as soon as it is online again, but does not ask at each reconnection", async (t) => {
+  const { world, open, ben, view } = await waitingPage();
+  const engine = world.engines.get(ben.address);
+  engine.setNetwork(false);
+  await world.pass(DAY);
+  const laptop = open("laptop", "user:ann");
+  const lookups = t.mock.method(ben.userRegistry, "lookUp").mock;
+  for (const hasNetwork of [true, false, true, false, true]) {
+    engine.setNetwork(hasNetwork);
+    await world.pass(5 * SECOND);
+  }
+  assert.deepEqual([movesIn(view), lookups.callCount()], [[laptop.address], 1]);
 });
 
 test("in a conversation that has begun, a glance at a phone is no move until a post has waited for an hour", async (t) => {
@@ -78,10 +112,12 @@ test("a view names an unregistered agent before any post, but not offline, and n
   engine.setNetwork(false);
   const view = await show(`group:clerk,bank,${ben.name}`);
   assert.deepEqual(view.get().unregistered, []);
+  await world.pass(HOUR);
   engine.setNetwork(true);
-  await world.pass(6 * MINUTE);
+  await world.pass(5 * SECOND);
   assert.deepEqual(view.get().unregistered, ["agent:bank"]);
 
+  await world.pass(6 * MINUTE);
   const lookups = t.mock.method(ben, "isRegistered").mock;
   await world.pass(HOUR);
   assert.ok(lookups.callCount() <= 13, `${lookups.callCount()} lookups in an hour`);

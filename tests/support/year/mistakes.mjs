@@ -189,7 +189,7 @@ export const MISTAKES = {
   },
   "a-view-waits-for-a-retired-device": {
     file: "web-client/ts/conversations/view.ts",
-    right: "this.#roster.nextLookupInMs(members, awaited)",
+    right: "this.#roster.nextLookupInMs(members, awaited, loaded.total)",
     wrong: "Infinity",
     foundBy: "no post is lost in silence",
     seed: 5,

@@ -45,7 +45,7 @@ export class InvitationPreview {
     return { nextInMs: Infinity };
   }
 
-  /** The person has opened the conversation again. */
+  /** The person has opened the conversation again, or is online again. */
   resetBackoff(): void {
     if (this.#state.phase === "missing") this.#state = UNASKED;
   }

@@ -28,6 +28,10 @@ export class RegistrationCheck {
   /** The view is opened again, so earlier answers may be old. */
   reset(): void {
     this.#isRegistered.clear();
+    this.resetBackoff();
+  }
+
+  resetBackoff(): void {
     this.#rounds = 0;
     if (this.#dueAt < Infinity) this.#dueAt = -Infinity;
   }

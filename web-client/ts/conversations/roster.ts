@@ -16,6 +16,9 @@ import type { Services } from "./services.js";
 /** The age up to which an open view uses its last lookup. */
 const AGE_MS_MAX = 60_000;
 
+/** While a first post waits, its author learns of a move within this part of the wait so far. */
+const FIRST_POST_PAUSE_RATIO = 0.25;
+
 /** Whether the Registry has not named a device's user. */
 const isUnknown = ({ agent, user, device }: MemberFacts): boolean =>
   looksLikeDevice(agent) && user === undefined && device !== "retired";
@@ -43,15 +46,17 @@ export class Roster {
   /**
    * Another member may retire her device or move to another, and no event says so. The pause between the lookups doubles from a minute to a day. When a post
    * waits for a device, it begins again, and ends at an hour. It is `Infinity` if no other member is a device in use.
+   * It grows more slowly while there are no certified `posts`.
    */
-  nextLookupInMs(members: readonly MemberFacts[], awaited: readonly AgentAddress[]): number {
+  nextLookupInMs(members: readonly MemberFacts[], awaited: readonly AgentAddress[], posts: number): number {
     const { address, clock } = this.#services.endpoint;
     const devices = members.filter(({ agent, user, device }) => agent !== address && user && device !== "retired");
     if (devices.length === 0) return Infinity;
     const now = clock.monotonic();
     const awaitsDevice = devices.some(({ agent }) => awaited.includes(agent));
     if (this.#backoff?.awaitsDevice !== awaitsDevice) this.#backoff = { since: now, awaitsDevice };
-    return Math.min(Math.max(now - this.#backoff.since, AGE_MS_MAX), awaitsDevice ? HOUR_MS : DAY_MS);
+    const pauseMs = (now - this.#backoff.since) * (awaitsDevice && posts === 0 ? FIRST_POST_PAUSE_RATIO : 1);
+    return Math.min(Math.max(pauseMs, AGE_MS_MAX), awaitsDevice ? HOUR_MS : DAY_MS);
   }
 
   /** Looks the members up, if that is due and possible. Once the endpoint is open, it waits three seconds at most, and never rejects. */

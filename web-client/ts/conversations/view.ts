@@ -19,7 +19,7 @@ import { GracePeriod, shownAsAwaited } from "./rules/awaited.js";
 import { gapOf } from "./rules/gap.js";
 import { LOADING } from "./rules/loading.js";
 import { checkMembership } from "./rules/membership.js";
-import { showsMoves } from "./rules/moves.js";
+import { showsMoves, withMoves } from "./rules/moves.js";
 import type { Doubts } from "./rules/recollection.js";
 import { keyOf, parseKey, uncertifiedIn } from "./rules/rows.js";
 import type { ConversationMember, ConversationSnapshot, Row } from "./rules/types.js";
@@ -34,6 +34,9 @@ const SCAN_PAGES = 10;
 
 /** How many posts above its rows a view reads, to check and quote those that the rows name. */
 const EARLIER_POSTS_MAX = 512;
+
+/** A bad link reconnects often, and a poll costs up to 31 lookups. */
+const RESUME_INTERVAL_MS = 60_000;
 
 /** @internal */
 export class View implements ConversationView {
@@ -58,6 +61,8 @@ export class View implements ConversationView {
   /** From the last unsubscription until the next subscription or load: whether the conversation has changed meanwhile. */
   #leftSnapshot: "current" | "stale" | undefined;
   readonly #grace = new GracePeriod();
+  /** When the polls last began anew. It is on the wall clock, because the monotonic one stands still while a laptop sleeps. */
+  #resumedAt = -Infinity;
   /** Cancels the timer that `#refreshIn` has set. */
   #cancelTimer: (() => void) | undefined;
 
@@ -99,6 +104,18 @@ export class View implements ConversationView {
   /** The conversation has changed. A view with a subscriber notices that by itself. */
   invalidate(): void {
     if (this.#leftSnapshot === "current") this.#leftSnapshot = "stale";
+  }
+
+  /** The endpoint is online again. The pauses of the polls have grown meanwhile, so a view that waits for news asks now. */
+  resumePolls(): void {
+    const { members, rows } = this.#live.get();
+    const isWaiting = rows.length === 0 || members.some(({ isAwaited }) => isAwaited);
+    const now = this.#services.endpoint.clock.now();
+    if (!this.isWatched || !isWaiting || Math.abs(now - this.#resumedAt) < RESUME_INTERVAL_MS) return;
+    this.#resumedAt = now;
+    this.#preview.resetBackoff();
+    this.#registrations.resetBackoff();
+    this.#live.refresh();
   }
 
   get(): ConversationSnapshot {
@@ -259,6 +276,7 @@ export class View implements ConversationView {
     this.#preview.resetBackoff();
     this.#leftSnapshot = undefined;
     this.#registrations.reset();
+    this.#resumedAt = this.#services.endpoint.clock.now();
     const stop = changes.watch((affected, change) => {
       if (!affected(this.address)) return;
       this.#loader.take(change);
@@ -308,7 +326,12 @@ export class View implements ConversationView {
     this.#refreshIn(
       isEnded
         ? Infinity
-        : Math.min(changesInMs, nextInMs, preview.nextInMs, this.#roster.nextLookupInMs(members, awaited)),
+        : Math.min(
+            changesInMs,
+            nextInMs,
+            preview.nextInMs,
+            this.#roster.nextLookupInMs(members, awaited, loaded.total),
+          ),
     );
     const recollection = this.#recollection.current;
     const belowGap = hasOlder && recollection.hasBuried(loaded) ? rows[0] : undefined;
@@ -363,11 +386,8 @@ export class View implements ConversationView {
     // Estimate: it only chooses what is shown.
     const isLong = awaited.length > 0 && showsMoves(total, since, endpoint.now());
     const later = isLong ? await people.laterDevicesOf(members) : undefined;
-    return members.map((member) => {
-      const shown = { ...member, isAwaited: awaited.includes(member.agent) };
-      const movedTo = shown.isAwaited && later?.get(member.agent);
-      return movedTo ? { ...shown, movedTo } : shown;
-    });
+    const shown = members.map((member) => ({ ...member, isAwaited: awaited.includes(member.agent) }));
+    return later ? withMoves(shown, later, total) : shown;
   }
 
   #refreshIn(delayMs: number): void {

@@ -101,6 +101,8 @@ export class Views {
     unread.take(event);
     if (event.kind === "value" && event.key.startsWith(RECOLLECTION))
       recollectionChanges.report((address) => valueKey(RECOLLECTION, address) === event.key);
+    if (event.kind === "connection" && event.state === "online")
+      for (const view of this.#views.values()) view.resumePolls();
     const affected = affectedBy(event);
     if (affected !== undefined) changes.report(affected, event.kind === "missed" ? "unknown" : undefined);
   }

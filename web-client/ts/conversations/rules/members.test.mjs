@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { addressesOf, membersOf, parseAddress } from "./address.ts";
 import { GracePeriod, shownAsAwaited } from "./awaited.ts";
 import { checkMembership, endingOf } from "./membership.ts";
+import { withMoves } from "./moves.ts";
 
 const OWN = "agent:own";
 const formsOf = (address) => addressesOf(parseAddress(address, OWN), OWN);
@@ -95,4 +96,21 @@ test("a retired member is awaited only if it alone holds up a proposed post", ()
   assert.deepEqual(shownAsAwaited({ for: "proposal", members: ["agent:ann"] }, members), []);
   assert.deepEqual(shownAsAwaited({ for: "signatures", members: ["agent:ann", "agent:ben"] }, members), ["agent:ben"]);
   assert.deepEqual(shownAsAwaited({ for: "signatures", members: ["agent:ann"] }, members), ["agent:ann"]);
+});
+
+test("a group names a move only if the other members cannot end the wait", () => {
+  function movesOf({ moved, awaited = "bcd", retired = "", posts = 1 }) {
+    const members = ["a", "b", "c", "d"].map((name) => ({
+      ...member(name, name, name === retired ? "retired" : "ok"),
+      isAwaited: awaited.includes(name),
+    }));
+    const later = new Map(Array.from(moved, (name) => [`agent:${name}`, name]));
+    return withMoves(members, later, posts).flatMap(({ movedTo }) => movedTo ?? []);
+  }
+  assert.deepEqual(movesOf({ moved: "b" }), []);
+  assert.deepEqual(movesOf({ moved: "bc" }), ["b", "c"]);
+  assert.deepEqual(movesOf({ moved: "b", posts: 0 }), ["b"]);
+  assert.deepEqual(movesOf({ moved: "b", awaited: "bc", retired: "d" }), ["b"]);
+  // Nobody can sign in an author's place.
+  assert.deepEqual(movesOf({ moved: "bc", awaited: "b" }), ["b"]);
 });

@@ -88,7 +88,8 @@ export interface ConversationMember {
    */
   readonly isAwaited: boolean;
   /**
-   * This member is awaited, and its user has used that other device since. A first post has it at once, and a later one after an hour.
+   * This member is awaited, and its user has used that other device since. A first post has it at once, and a later one after an hour,
+   * unless other members can end the wait.
    * Offer a new conversation: give {@link addressWith} this member's `user`, and the `agent` of each that has not moved. The waiting post
    * cannot be withdrawn, and is still certified if she returns.
    */
