@@ -5,17 +5,15 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { after, before, describe, test } from "node:test";
-import { build } from "esbuild";
 import { compile } from "tailwindcss";
 import { Endpoint, FILE_BYTES_MAX } from "../../target/client-package/dist/node.js";
 import { watch } from "../support/browser.mjs";
 import { showsCertified } from "../support/chat_page.mjs";
-import { makeProject, root, serve } from "../support/project.mjs";
+import { makeProject } from "../support/project.mjs";
+import { serveReactApp } from "../support/react_app.mjs";
 import { read } from "../support/samples.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
-
-const DIST = "node_modules/@conclave/client/dist";
 
 /** `draw` gives its props to both components. */
 const appOf = (url) => `
@@ -53,7 +51,6 @@ const LOW_CHATS = ["h-96", "max-h-96", "h-96 block"];
 describe("a chat in an app's page", () => {
   const suite = inBrowser({ shards: 1, variables: { CONCLAVE_ALLOWED_ORIGINS: "*", CONCLAVE_FILES_ENABLED: "true" } });
   const project = makeProject({
-    "index.html": `<!doctype html><link rel="stylesheet"><main></main><script type="module" src="${DIST}/page.js"></script>`,
     "none.css": "",
     "preflight.css": read("node_modules/tailwindcss/preflight.css"),
     "elements.css": "div, span, p, h2, ol, ul, li, details, summary { margin: 0; padding: 0; border: 0 }",
@@ -70,16 +67,11 @@ describe("a chat in an app's page", () => {
     const classes = [...UTILITIES.map(([name]) => name), ...LOW_CHATS.flatMap((names) => names.split(" "))];
     project.write("tailwind.css", tailwind.build(classes));
     fs.truncateSync(fileAt("huge.bin"), FILE_BYTES_MAX + 1);
-    await build({
-      stdin: { contents: appOf(url), loader: "jsx", resolveDir: project.path },
-      nodePaths: [path.join(root, "node_modules")],
-      jsx: "automatic",
-      bundle: true,
-      format: "esm",
-      // Beside the wasm module.
-      outfile: fileAt(`${DIST}/page.js`),
+    server = await serveReactApp(project, {
+      html: '<link rel="stylesheet"><main></main>',
+      jsx: appOf(url),
+      headers: { "content-security-policy": "style-src 'self'" },
     });
-    server = await serve(project.path, { "content-security-policy": "style-src 'self'" });
     const permissions = ["clipboard-read", "clipboard-write"];
     const context = await suite.browser.newContext({
       permissions,

@@ -1,17 +1,15 @@
 // Where a chat stands in somebody else's page, and which posts count as seen there. The tests continue one conversation.
 
 import assert from "node:assert/strict";
-import path from "node:path";
 import { after, before, describe, test } from "node:test";
-import { build } from "esbuild";
 import { Endpoint } from "../../target/client-package/dist/node.js";
 import { drawn, press, send, showsCertified } from "../support/chat_page.mjs";
-import { makeProject, root, serve } from "../support/project.mjs";
+import { makeProject } from "../support/project.mjs";
+import { serveReactApp } from "../support/react_app.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
 
-const DIST = "./node_modules/@conclave/client/dist";
-const PAGE = `<!doctype html><body style="height: 400vh"><div id="host"></div><script type="module" src="${DIST}/page.js"></script>`;
+const PAGE = '<body style="height: 400vh"><div id="host"></div>';
 const appOf = (url) => `import { Chat, ConclaveProvider, useConversation, useEndpoint } from "@conclave/client/react";
   import { StrictMode } from "react";
   import { createRoot } from "react-dom/client";
@@ -36,7 +34,7 @@ const topOf = (number) =>
 
 describe("a chat in another page", () => {
   const suite = inBrowser({ shards: 1, variables: { CONCLAVE_ALLOWED_ORIGINS: "*" } });
-  const project = makeProject({ "index.html": PAGE });
+  const project = makeProject();
   let site, page, writer;
   let written = 0;
 
@@ -77,16 +75,7 @@ describe("a chat in another page", () => {
   }
 
   before(async () => {
-    await build({
-      stdin: { contents: appOf(suite.deployment.url), loader: "jsx", resolveDir: project.path },
-      // There it finds the worker and the wasm module.
-      outfile: path.join(project.path, DIST, "page.js"),
-      nodePaths: [path.join(root, "node_modules")],
-      bundle: true,
-      format: "esm",
-      jsx: "automatic",
-    });
-    site = await serve(project.path);
+    site = await serveReactApp(project, { html: PAGE, jsx: appOf(suite.deployment.url) });
     writer = await Endpoint.open({ url: suite.deployment.url, name: "writer", store: ":memory:" });
     page = await suite.browser.newPage();
     page.setDefaultTimeout(SOON_MS);
