@@ -52,6 +52,7 @@ describe("a chat in an app's page", () => {
   const suite = inBrowser({ shards: 1, variables: { CONCLAVE_ALLOWED_ORIGINS: "*", CONCLAVE_FILES_ENABLED: "true" } });
   const project = makeProject({
     "none.css": "",
+    "large.css": "html { font-size: 200% } main { width: 320px }",
     "preflight.css": read("node_modules/tailwindcss/preflight.css"),
     "elements.css": "div, span, p, h2, ol, ul, li, details, summary { margin: 0; padding: 0; border: 0 }",
     "offer.txt": "5 million",
@@ -213,6 +214,17 @@ describe("a chat in an app's page", () => {
       }
     });
 
+  check("in 320 pixels with text at 200 %, the names have room and no button is cut off", async () => {
+    await receive([await ben.attach(new File(["x"], "plan.pdf"))], "plan.pdf");
+    await useSheet("large.css");
+    const chat = await page.locator(".conclave-chat").boundingBox();
+    const heading = await page.getByRole("heading").boundingBox();
+    const button = await page.getByRole("button", { name: "Download" }).last().boundingBox();
+    await useSheet("tailwind.css");
+    assert.ok(heading.width >= 120, `${heading.width} pixels for the names`);
+    assert.ok(button.x + button.width <= chat.x + chat.width);
+  });
+
   /** Drags from outside the browser to the middle of an element. Returns a function that sends the drag's last event. */
   async function drag(selector, { files = [], items = [] }) {
     const { x, y, width, height } = await page.locator(selector).boundingBox();
@@ -303,6 +315,23 @@ describe("a chat in an app's page", () => {
       await showsCertified(page, "by Monday");
     },
   );
+
+  check("in forced colours, no text has the page's colour, and the list shows its open line", async () => {
+    await draw({ selected: "agent:ben" });
+    await field.fill("My own post");
+    await field.press("Control+Enter");
+    await showsCertified(page, "My own post");
+    await field.fill("This enables the button");
+    await page.emulateMedia({ forcedColors: "active" });
+    const invisible = await page
+      .locator("main [class]")
+      .evaluateAll((all) =>
+        all.filter((one) => getComputedStyle(one).color === "rgb(255, 255, 255)").map((one) => one.className),
+      );
+    const outline = await page.locator("[aria-current]").evaluate((line) => getComputedStyle(line).outlineStyle);
+    await page.emulateMedia({ forcedColors: "none" });
+    assert.deepEqual([invisible, outline], [[], "solid"]);
+  });
 
   check("a wrong word or locale gives the default, and one warning for all renders", async () => {
     for (let render = 0; render < 3; render++)

@@ -12,16 +12,19 @@ import { SOON_MS, until } from "../support/until.mjs";
 const PAGE = '<body style="height: 400vh"><div id="host"></div>';
 const appOf = (url) => `import { Chat, ConclaveProvider, useConversation, useEndpoint } from "@conclave/client/react";
   import { StrictMode } from "react";
+  import { createPortal } from "react-dom";
   import { createRoot } from "react-dom/client";
   function Probe() {
     window.endpoint = useEndpoint();
     window.view = useConversation("agent:writer");
   }
   const root = createRoot(host);
-  window.render = (hasChat) => root.render(
+  const chat = <Chat address="agent:writer" />;
+  window.render = (hasChat, portal) => root.render(
     <StrictMode><ConclaveProvider url="${url}" name="reader">
       <Probe />
-      <div style={{ height: "var(--height, 500px)" }}>{hasChat && <Chat address="agent:writer" />}</div>
+      <div style={{ height: "var(--height, 500px)" }}>{hasChat && chat}</div>
+      {portal && createPortal(chat, portal)}
     </ConclaveProvider></StrictMode>,
   );
   render(false);`;
@@ -102,7 +105,7 @@ describe("a chat in another page", () => {
     "display: none",
     "visibility: hidden",
     "opacity: 0",
-    "scale: 0",
+    "scale: 0 1",
     "margin-top: 200vh",
     "height: 0; overflow: clip",
   ])
@@ -156,6 +159,15 @@ describe("a chat in another page", () => {
     assert.deepEqual(await marksOf("Go on"), []);
   });
 
+  test("the lowest chat still shows the last line of the last post", async () => {
+    await mount("--height: 170px");
+    await act("log.scrollTop = log.scrollHeight");
+    const [line, list] = await Promise.all(
+      [".conclave-post-text", "[role=log]"].map((one) => page.locator(one).last().boundingBox()),
+    );
+    assert.ok(line.y + line.height - list.y >= 20);
+  });
+
   const CHANGES = {
     "the window narrows": () => restyle("width: 320px"),
     "the keyboard opens": () => restyle("--height: 300px"),
@@ -204,5 +216,24 @@ describe("a chat in another page", () => {
       await waitFor("!view.hasOlder");
       await drawn(page);
     });
+  });
+
+  test("sees nothing in a hidden iframe, also without checkVisibility, as in Safari 16", async () => {
+    await unmount();
+    await inPage("view.markRead()");
+    await write(1);
+    await inPage(`window.frame = document.createElement("iframe");
+      frame.style = "position: fixed; top: 0; width: 700px; height: 600px";
+      host.append(frame);
+      for (const { Element } of [window, frame.contentWindow]) delete Element.prototype.checkVisibility`);
+    for (const css of ["visibility: hidden", "opacity: 0", ""]) {
+      await restyle(css);
+      await inPage("render(false, frame.contentDocument.body)");
+      await waitFor(`frame.contentDocument.querySelector("[aria-busy=false]") !== null`);
+      await drawn(page);
+      if (css === "") await until("the post to be read", async () => (await unread()).length === 0);
+      await unmount();
+      assert.deepEqual(await unread(), css === "" ? [] : [written], css);
+    }
   });
 });

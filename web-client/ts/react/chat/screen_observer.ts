@@ -17,20 +17,25 @@ interface ScreenListener {
 
 const intersects = ({ intersectionRatio }: IntersectionObserverEntry): boolean => intersectionRatio >= THRESHOLD;
 
-function isPainted(element: HTMLElement): boolean {
+const isTransparent = (element: Element | null): boolean =>
+  element !== null && (getComputedStyle(element).opacity === "0" || isTransparent(element.parentElement));
+
+function isPainted(element: Element): boolean {
+  const { width, height } = element.getBoundingClientRect();
   // `scale(0)` leaves no area, and all of that intersects.
-  if (element.getBoundingClientRect().height === 0) return false;
+  if (width * height === 0 || getComputedStyle(element).visibility !== "visible") return false;
   // Safari has `checkVisibility` from version 17.4.
-  return (
-    getComputedStyle(element).visibility === "visible" && (element.checkVisibility?.({ checkOpacity: true }) ?? true)
-  );
+  const isVisible = element.checkVisibility?.({ checkOpacity: true }) ?? !isTransparent(element);
+  // No style is inherited into an iframe. One in a page of another origin cannot be checked.
+  const iframe = element.ownerDocument.defaultView?.frameElement;
+  return isVisible && (!iframe || isPainted(iframe));
 }
 
 export class ScreenObserver {
   readonly #frame: HTMLElement;
   readonly #listener: ScreenListener;
   readonly #observer = new IntersectionObserver((entries) => this.#take(entries), { threshold: THRESHOLD });
-  readonly #stopping = new AbortController();
+  readonly #check = (): void => this.#take([]);
   /** The hash of each observed sentinel's post. */
   #hashes: ReadonlyMap<Element, string> = new Map();
   /** `outside` the window or a clipping parent; inside, but `invisible`; or `shown`. */
@@ -42,7 +47,7 @@ export class ScreenObserver {
     this.#frame = frame;
     this.#listener = listener;
     this.#observer.observe(frame);
-    frame.ownerDocument.addEventListener("visibilitychange", () => this.#take([]), { signal: this.#stopping.signal });
+    frame.ownerDocument.addEventListener("visibilitychange", this.#check);
   }
 
   /** Observes the drawn posts with these hashes, and no others. */
@@ -58,9 +63,10 @@ export class ScreenObserver {
   }
 
   stop(): void {
-    this.#observer.takeRecords();
+    // The stub in an app's tests may lack this.
+    this.#observer.takeRecords?.();
     this.#observer.disconnect();
-    this.#stopping.abort();
+    this.#frame.ownerDocument.removeEventListener("visibilitychange", this.#check);
     clearTimeout(this.#poll);
   }
 
@@ -72,7 +78,7 @@ export class ScreenObserver {
     else this.#state = !isTabHidden && isPainted(this.#frame) ? "shown" : "invisible";
 
     clearTimeout(this.#poll);
-    if (this.#state === "invisible" && !isTabHidden) this.#poll = setTimeout(() => this.#take([]), POLL_MS);
+    if (this.#state === "invisible" && !isTabHidden) this.#poll = setTimeout(this.#check, POLL_MS);
     if (this.#state !== "shown") return this.#listener.onHidden();
     // The entries of a hidden chat were dropped, and an observer repeats none by itself.
     if (before !== "shown")

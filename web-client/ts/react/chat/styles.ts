@@ -15,6 +15,7 @@ const COLOURS = `
   --_line: var(--conclave-line, color-mix(in srgb, var(--_text) 16%, transparent));
   --_warning: var(--conclave-warning, color-mix(in srgb, #b87400 60%, var(--_text)));
   --_accent: var(--conclave-accent, color-mix(in srgb, #1c9c74 60%, var(--_text)));
+  --_on-accent: var(--_background);
   --_danger: var(--conclave-danger, color-mix(in srgb, #ff4626 60%, var(--_text)));
   --_radius: var(--conclave-radius, 0.5rem);
   --_sunken: color-mix(in srgb, var(--_text) 4%, var(--_background));
@@ -49,7 +50,8 @@ div:where(.conclave-chat) { border: revert-layer; }
 
 const COMMON = `
 :where(.conclave-chat, .conclave-conversations) :where(*) { box-sizing: border-box; }
-.conclave-items, .conclave-items > li { margin: 0; padding: 0; list-style: none; }
+/* Firefox aligns all text in a list item by the direction of the list. */
+.conclave-items, .conclave-items > li { margin: 0; padding: 0; list-style: none; text-align: start; }
 :is(.conclave-export, .conclave-notice, .conclave-unsent, .conclave-buttons, .conclave-post, .conclave-bubble) > :is(p, details) { margin: 0; }
 :is(.conclave-chat, .conclave-conversations) :focus-visible { outline: 2px solid; outline-color: var(--_accent); outline-offset: -2px; }
 .conclave-hint { color: var(--_quiet); font-size: 0.8125rem; }
@@ -64,14 +66,14 @@ const COMMON = `
 }
 .conclave-action.conclave-action:focus-visible { outline-offset: 2px; }
 .conclave-action:hover { border-color: var(--_text); }
-.conclave-action.conclave-primary { border-color: var(--_accent); background: var(--_accent); color: var(--_background); }
+.conclave-action.conclave-primary { border-color: var(--_accent); background: var(--_accent); color: var(--_on-accent); }
 .conclave-action[aria-disabled] { border-color: var(--_line); color: var(--_quiet); cursor: default; }
 @media (pointer: coarse) { .conclave-action { min-height: 2.5rem; } }
 
 .conclave-avatar {
   --_colour: var(--_accent);
   flex: none; display: inline-grid; place-items: center; width: var(--_size, 2rem); height: var(--_size, 2rem);
-  border: 1px solid var(--_colour); border-radius: 50%; background: var(--_colour); color: var(--_background);
+  border: 1px solid var(--_colour); border-radius: 50%; background: var(--_colour); color: var(--_on-accent);
   font-size: calc(var(--_size, 2rem) * 0.3 + 0.25rem); font-weight: 600; line-height: 1; text-transform: uppercase;
 }
 .conclave-avatar::before { content: attr(data-initial); }
@@ -83,7 +85,7 @@ const COMMON = `
 @media (prefers-reduced-motion: no-preference) { .conclave-steps .conclave-avatar { transition: background 0.25s, scale 0.25s; } }
 .conclave-faces { --_size: 2.25rem; flex: none; display: flex; }
 .conclave-faces:empty { display: none; }
-.conclave-faces:has(* + *) { --_size: 1.375rem; width: 2.25rem; }
+.conclave-faces > :not(:only-child) { --_size: 1.375rem; }
 .conclave-faces > * + * { margin-top: 0.875rem; margin-inline-start: -0.5rem; }
 .conclave-names { display: block; overflow: hidden; font-weight: 600; text-overflow: ellipsis; white-space: nowrap; }
 .conclave-names > :not(:last-child)::after { content: ", "; color: var(--_quiet); }
@@ -117,14 +119,14 @@ const LIST = `
 .conclave-last > .conclave-last-file { display: flex; }
 .conclave-last:last-child { grid-column: 2 / 4; }
 .conclave-badge {
-  justify-self: end; padding: 0 0.45rem; border-radius: 1rem; background: var(--_accent); color: var(--_background); font-size: 0.75rem; font-weight: 600;
+  justify-self: end; padding: 0 0.45rem; border-radius: 1rem; background: var(--_accent); color: var(--_on-accent); font-size: 0.75rem; font-weight: 600;
 }
 .conclave-badge > span { position: absolute; width: 1px; height: 1px; overflow: hidden; clip-path: inset(50%); white-space: nowrap; }
 `;
 
 /** In a low chat, the posts shrink first, then the attached files, then the notices. If the field still does not fit, the whole frame scrolls. */
 const FRAME = `
-.conclave-chat > * { --_inset: max(0.75rem, 2.5%, 50% - 24rem); flex: auto; display: flex; flex-direction: column; height: 100%; overflow: hidden auto; }
+.conclave-chat > * { --_inset: max(12px, 2.5%, 50% - 24rem); flex: auto; display: flex; flex-direction: column; height: 100%; overflow: hidden auto; }
 .conclave-chat > .conclave-choose { gap: 0.75rem; align-items: center; justify-content: center; flex-basis: 12rem; padding: 1rem; color: var(--_quiet); }
 /* A post that arrives during a drag counts as seen, so this must not hide it. */
 .conclave-chat > .conclave-drop {
@@ -133,8 +135,8 @@ const FRAME = `
 }
 .conclave-drop > span { padding: 1.125rem; background: var(--_background); }
 .conclave-chat > .conclave-drop[data-effect="none"] { color: var(--_quiet); }
-.conclave-bar { flex: none; display: flex; gap: 0.625rem; align-items: center; min-height: 3.5rem; padding: 0.25rem 1rem; border-bottom: 1px solid var(--_line); }
-.conclave-bar > div:has(> h2) { flex: 1; min-width: 0; }
+.conclave-bar { flex: none; display: flex; flex-wrap: wrap; gap: 0.25rem 0.625rem; align-items: center; min-height: 3.5rem; padding: 0.25rem 1rem; border-bottom: 1px solid var(--_line); }
+.conclave-bar > .conclave-faces + div { flex: 1 4.5rem; min-width: 0; }
 .conclave-bar h2 { margin: 0; padding: 0; border: 0; color: inherit; font: inherit; font-size: 1rem; line-height: 1.35; letter-spacing: normal; }
 .conclave-bar .conclave-title { display: -webkit-box; -webkit-box-orient: vertical; -webkit-line-clamp: 3; white-space: normal; }
 /* The person must know who reads her posts. */
@@ -144,7 +146,7 @@ const FRAME = `
   display: grid; gap: 0.5rem; min-height: 3rem; padding: 0.75rem 1rem; overflow-y: auto;
   border-bottom: 1px solid var(--_line); background: var(--_sunken); font-size: 0.8125rem;
 }
-.conclave-export code { display: block; padding: 0; background: none; color: inherit; font-size: inherit; user-select: all; }
+.conclave-export code { display: block; padding: 0; background: none; color: inherit; font-size: inherit; -webkit-user-select: all; user-select: all; }
 
 .conclave-notices:not(:empty) { min-height: 2.25rem; max-height: 40%; overflow-y: auto; }
 .conclave-notices > * {
@@ -157,7 +159,8 @@ const FRAME = `
 `;
 
 const POSTS = `
-.conclave-timeline { position: relative; flex: 1 1000000 24rem; min-height: 3rem; }
+/* With less height, the end of the list would show only the time of the last post, and no new post would be seen. */
+.conclave-timeline { position: relative; flex: 1 1000000 24rem; min-height: 4.5rem; }
 .conclave-timeline > .conclave-action { position: absolute; bottom: 0.75rem; left: 50%; translate: -50%; border-radius: 2rem; box-shadow: 0 4px 16px -4px #0006; }
 /* Without its own layer, Chromium paints all visible posts again whenever a new one scrolls them. */
 .conclave-scroller {
@@ -167,11 +170,12 @@ const POSTS = `
 .conclave-scroller > div { margin-top: auto; padding: 1rem var(--_inset) 0.5rem; }
 .conclave-scroller > div > :not(ol) { display: flex; width: fit-content; max-width: 26rem; margin: 0 auto 1rem; text-align: center; }
 
-.conclave-chat .conclave-post { display: grid; grid-template-columns: 2.5rem minmax(0, 1fr); justify-items: start; margin-top: 0.625rem; }
+/* The gutter is in pixels, so that a larger font does not take room from the text. */
+.conclave-chat .conclave-post { display: grid; grid-template-columns: 40px minmax(0, 1fr); justify-items: start; margin-top: 0.625rem; }
 .conclave-chat .conclave-post[data-continues] { margin-top: 0.125rem; }
 .conclave-chat .conclave-post[data-mine] { grid-template-columns: 1rem minmax(0, 1fr); justify-items: end; }
 .conclave-post > * { grid-column: 2; max-width: 100%; }
-.conclave-post > .conclave-avatar { grid-area: 2 / 1; }
+.conclave-post > .conclave-avatar { --_size: 32px; grid-area: 2 / 1; }
 .conclave-author { margin-bottom: 0.25rem; font-size: 0.8125rem; }
 /* The name stays for screen readers. */
 .conclave-post:is([data-continues], [data-mine]) > :is(.conclave-author, .conclave-avatar) { width: 1px; height: 1px; margin: 0; overflow: hidden; clip-path: inset(50%); }
@@ -210,7 +214,7 @@ const POSTS = `
 .conclave-bubble > .conclave-attachment { margin-inline: -0.375rem; }
 .conclave-bubble .conclave-alert { color: inherit; }
 .conclave-post[data-mine] > .conclave-bubble {
-  border-radius: calc(2.25 * var(--_radius)); border-end-end-radius: calc(0.6 * var(--_radius)); background: var(--_accent); color: var(--_background);
+  border-radius: calc(2.25 * var(--_radius)); border-end-end-radius: calc(0.6 * var(--_radius)); background: var(--_accent); color: var(--_on-accent);
 }
 .conclave-post:not([data-status="certified"]) > .conclave-bubble { border: 1px dashed var(--_edge); background: none; color: inherit; }
 
@@ -246,7 +250,7 @@ const POSTS = `
 .conclave-first-new::before { content: ""; flex: 1; border-top: 1px solid; }
 
 .conclave-attachment {
-  display: flex; gap: 0.75rem; align-items: center; padding: 0.5rem 0.625rem; border: 1px solid var(--_line);
+  display: flex; flex-wrap: wrap; gap: 0.375rem 0.75rem; align-items: center; padding: 0.5rem 0.625rem; border: 1px solid var(--_line);
   border-radius: calc(1.5 * var(--_radius)); background: var(--_background); color: var(--_text); font-size: 0.875rem; line-height: 1.35;
 }
 /* A sheet with a cut corner. */
@@ -255,7 +259,7 @@ const POSTS = `
 }
 .conclave-attachment > span { flex: 1; display: grid; min-width: 4rem; }
 .conclave-attachment bdi { overflow: hidden; font-weight: 600; }
-.conclave-attachment small { color: var(--_quiet); }
+.conclave-attachment small { color: var(--_quiet); unicode-bidi: plaintext; }
 .conclave-bubble .conclave-picture {
   margin: 0; padding: 0.375rem 0.625rem 0.625rem; border: 1px solid var(--_line); border-radius: calc(1.5 * var(--_radius));
   background: var(--_background); color: var(--_quiet); font-size: 0.75rem;
@@ -279,7 +283,7 @@ const COMPOSER = `
 .conclave-tray:has(> :not([data-state="sending"])) { min-height: 2.5rem; }
 .conclave-tray > *, .conclave-composer > p { margin-block: 0 0.375rem; }
 .conclave-unsent { display: grid; gap: 0.375rem; padding: 0.5rem 0.625rem; overflow: hidden; border: 1px dashed var(--_edge); border-radius: calc(1.5 * var(--_radius)); }
-.conclave-unsent > p { max-height: 2lh; overflow: hidden; white-space: pre-wrap; }
+.conclave-unsent > p { max-height: 2.9em; line-height: 1.45; overflow: hidden; white-space: pre-wrap; }
 .conclave-unsent > .conclave-buttons > :first-child { flex: 1 10rem; width: auto; }
 .conclave-unsent[data-state="failed"] { border-color: var(--_danger); }
 /* Most posts have a row within milliseconds. Until then the text looks like that row, and no button flashes. */
@@ -289,7 +293,9 @@ const COMPOSER = `
 @keyframes conclave-late { from { width: 0; height: 0; visibility: hidden; } }
 
 .conclave-field { display: flex; align-items: end; flex: none; margin-bottom: 0.75rem; padding: 0.25rem; border: 1px solid var(--_edge); border-radius: calc(3 * var(--_radius)); }
-.conclave-field:has(textarea:focus) { outline: 2px solid var(--_accent); outline-offset: -1px; }
+/* Firefox has :has() only from version 121, so it may only take the outline away. */
+.conclave-field:focus-within { outline: 2px solid var(--_accent); outline-offset: -1px; }
+.conclave-field:has(button:focus) { outline: 0; }
 /* A phone zooms in on a field with a smaller font. */
 .conclave-chat .conclave-field > textarea {
   flex: 1; min-width: 0; min-height: 0; max-height: min(25dvh, 8.5rem); margin: 0; padding: 0.5rem 0.25rem; border: 0; outline: 0; box-shadow: none;
@@ -302,12 +308,23 @@ const COMPOSER = `
   border: 0; border-radius: 50%; background: none; color: var(--_quiet); cursor: pointer;
 }
 .conclave-field > button:is(:hover, [aria-disabled="true"]) { background: var(--_sunken); }
-.conclave-field > .conclave-primary[aria-disabled="false"] { background: var(--_accent); color: var(--_background); }
+.conclave-field > .conclave-primary[aria-disabled="false"] { background: var(--_accent); color: var(--_on-accent); }
 .conclave-chat .conclave-field > button:focus-visible { outline-offset: 1px; }
 .conclave-field svg { width: 1.25rem; height: 1.25rem; fill: none; stroke: currentColor; stroke-width: 2; stroke-linecap: round; stroke-linejoin: round; }
 `;
 
-const CHAT_STYLES = /* @__PURE__ */ [COLOURS, OUTER, COMMON, LIST, FRAME, POSTS, COMPOSER].join("");
+/** With forced colours, as in the high contrast mode of Windows, a browser removes our backgrounds, but keeps a text's colour `Canvas`. */
+const FORCED_COLOURS = `
+@media (forced-colors: active) {
+  .conclave-chat, .conclave-conversations { --_on-accent: CanvasText; }
+  .conclave-line[aria-current]:not(:focus-visible), .conclave-badge { outline: 1px solid; outline-offset: -1px; }
+  .conclave-notices > * { border-top: 1px solid; }
+  .conclave-attachment::before { background: CanvasText; }
+  .conclave-action[aria-disabled], .conclave-field > [aria-disabled="true"] { color: GrayText; }
+}
+`;
+
+const CHAT_STYLES = /* @__PURE__ */ [COLOURS, OUTER, COMMON, LIST, FRAME, POSTS, COMPOSER, FORCED_COLOURS].join("");
 
 const sheets = new WeakSet<CSSStyleSheet>();
 
