@@ -7,18 +7,52 @@ import { after, before, test } from "node:test";
 import { Machine } from "../support/machine.mjs";
 import { root, tool } from "../support/project.mjs";
 
+/** Pastes a file and presses Enter, with events like those of Testing Library. Many apps stub the observer that jsdom lacks. */
+const CHAT = `
+  import { Chat, ConclaveProvider } from "@conclave/client/react";
+  import { createElement } from "react";
+  import { createRoot } from "react-dom/client";
+  export async function sendInChat(endpoint, address) {
+    globalThis.IntersectionObserver ??= class { observe() {} unobserve() {} disconnect() {} };
+    const page = document.body.appendChild(document.createElement("div"));
+    const find = async (selector) => {
+      while (!page.querySelector(selector)) await new Promise((resolve) => setTimeout(resolve, 10));
+      return page.querySelector(selector);
+    };
+    const app = createRoot(page);
+    app.render(createElement(ConclaveProvider, { endpoint }, createElement(Chat, { address, autoFocus: true })));
+    await find(".conclave-post");
+    const field = await find("textarea");
+    const file = new File(["order"], "order.txt");
+    const clipboardData = { getData: () => "", files: [file], items: [{ getAsFile: () => file }] };
+    field.dispatchEvent(Object.assign(new Event("paste", { bubbles: true }), { clipboardData }));
+    await find("[aria-label=Send][aria-disabled=false]");
+    field.dispatchEvent(new KeyboardEvent("keydown", { key: "Enter", bubbles: true }));
+    const { textContent } = await find("[data-mine][data-status=certified]");
+    app.unmount();
+    return textContent;
+  }`;
+
 const machine = new Machine();
-before(() => machine.start({ CONCLAVE_FILES_ENABLED: "true" }));
+before(async () => {
+  await machine.start({ CONCLAVE_FILES_ENABLED: "true" });
+  for (const name of ["jest-environment-jsdom", "react", "react-dom"])
+    fs.symlinkSync(path.join(root, "node_modules", name), machine.file(`node_modules/${name}`));
+  machine.project.write("chat.js", CHAT);
+});
 after(() => machine.stop());
 
-/** Calls over HTTP and the stream, both kinds of store, a file, and a check of the history. */
+/** Calls over HTTP and the stream, both kinds of store, a file, a check of the history, and the chat if there is a DOM. */
 const scenario = (name) => `
   import { Endpoint, readFiles } from "@conclave/client";
   import { verify } from "@conclave/client/verify";
+  let alice, bob;
+  // An open endpoint would keep a failed run from ending.
+  afterAll(() => Promise.all([alice?.close(), bob?.close()]), 60_000);
   test("two agents talk", async () => {
     const url = process.env.CONCLAVE_URL;
-    const alice = await Endpoint.open({ url, name: "${name}-a", store: ":memory:" });
-    const bob = await Endpoint.open({ url, name: "${name}-b", store: "${name}.db" });
+    alice = await Endpoint.open({ url, name: "${name}-a", store: ":memory:" });
+    bob = await Endpoint.open({ url, name: "${name}-b", store: "${name}.db" });
     const file = await alice.attach(new File(["quote"], "quote.txt"));
     await alice.send(bob.address, [{ type: "data", value: { order: 17 } }, file]);
     const { message } = (await bob.messages().next()).value;
@@ -26,7 +60,10 @@ const scenario = (name) => `
     expect(await (await bob.download(readFiles(message.content)[0])).text()).toBe("quote");
     expect((await verify(await alice.export(bob.address), await alice.registryKey())).verified).toBe(true);
     await expect(alice.send("agent:nobody", "hello")).rejects.toMatchObject({ code: "unknown-agent" });
-    await Promise.all([alice.close(), bob.close()]);
+    if (globalThis.document) {
+      const { sendInChat } = await import("../chat.js");
+      expect(await sendInChat(bob, alice.address)).toContain("order.txt");
+    }
   }, 60_000);`;
 
 /** Runs the scenario in each environment, in one process of the runner. */
@@ -46,10 +83,6 @@ test("the package works under Jest", async () => {
   machine.project.write("jest.config.json", JSON.stringify({ roots: ["jest"], transform: {}, cache: false }));
   const readme = fs.readFileSync(path.join(root, "web-client/README.md"), "utf8");
   machine.project.write("jsdom-with-node.js", /^\/\/ jsdom-with-node\.js[^`]+/m.exec(readme)[0]);
-  fs.symlinkSync(
-    path.join(root, "node_modules/jest-environment-jsdom"),
-    machine.file("node_modules/jest-environment-jsdom"),
-  );
   await run("jest", ["node", "./jsdom-with-node.js"], ["--experimental-vm-modules", tool("jest"), "--runInBand"]);
 });
 

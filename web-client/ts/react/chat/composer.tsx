@@ -7,11 +7,11 @@ import {
   type SyntheticEvent,
   useEffect,
   useImperativeHandle,
-  useLayoutEffect,
   useRef,
   useState,
 } from "react";
 import { safeFileName } from "../../rules/content/file_name.js";
+import { useLayoutEffect } from "../use_layout_effect.js";
 import { FileCard } from "./files.js";
 import type { Presenter } from "./presenter.js";
 import { RefusedFiles } from "./refused_files.js";
@@ -25,8 +25,8 @@ import { type Attach, offeredFiles } from "./use_file_drop.js";
 const ATTACH_ICON = "M12 5v14M5 12h14";
 const SEND_ICON = "M12 19V5M6 11l6-6 6 6";
 
-/** A phone or a tablet. A laptop's main pointer is its trackpad, also if it has a touch screen. */
-const isTouchDevice = (): boolean => matchMedia("(pointer: coarse)").matches;
+/** A phone or a tablet. A laptop's main pointer is its trackpad, also if it has a touch screen. jsdom has no `matchMedia`. */
+const isTouchDevice = (): boolean => globalThis.matchMedia?.("(pointer: coarse)").matches ?? false;
 
 /** On a touch screen, the keyboard would cover the posts. */
 function focusUnlessTouch(field: HTMLElement | null): void {

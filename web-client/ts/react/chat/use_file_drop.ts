@@ -12,11 +12,11 @@ interface FileDrop {
   readonly handlers: DOMAttributes<HTMLElement>;
 }
 
-/** The files of a drop or a paste. A browser gives them only during the event. */
+/** The files of a drop or a paste. A browser gives them only during the event. Testing Library's items have no `webkitGetAsEntry`. */
 export function offeredFiles({ items }: DataTransfer): OfferedFile[] {
   return Array.from(items).flatMap((item) => {
     const file = item.getAsFile();
-    return file === null ? [] : { file, isFolder: item.webkitGetAsEntry()?.isDirectory === true };
+    return file === null ? [] : { file, isFolder: item.webkitGetAsEntry?.()?.isDirectory === true };
   });
 }
 
