@@ -51,7 +51,7 @@ test("only the asked user's yes to the proposal orders, once, and both proofs ve
   const proposal = await say(ann, "order a pizza", undefined, group);
   await say(ben, "order a yacht", undefined, group);
   for (const text of ["Yes", "No"]) assert.match((await say(ben, text, proposal, group)).text, /not open/);
-  await say(ann, "Yes", undefined, group);
+  assert.match((await say(ann, "Yes", undefined, group)).text, /press a button/);
   await say(ann, "Yes", proposal.request, group);
   await say(ann, "Yes, if it is free", proposal, group);
   await say(ann, "Yes", proposal, ASSISTANT);

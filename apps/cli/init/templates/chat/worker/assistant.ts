@@ -6,7 +6,8 @@ import { AgentObject } from "@conclave/client/cloudflare";
 
 const DAY_MS = 86_400_000;
 const ORDERED = "I have ordered it, and kept the proof that you said yes.";
-const NOT_OPEN = "That question is not open for you, so I have done nothing.";
+const NOT_OPEN =
+  "That question is not open for you, so I have done nothing. You can answer only your latest one, once, within a day.";
 
 /** What the assistant has asked a user. `request` is the hash of her post that led to it. */
 interface Question {
@@ -25,6 +26,8 @@ export class Assistant extends AgentObject<Env> {
     const replyTo = readContent(message.content).context?.replyTo;
     if (replyTo && (text === "Yes" || text === "No"))
       return this.use((endpoint) => this.#decide(endpoint, message, replyTo, text === "Yes"));
+    // A typed yes names no proposal.
+    if (/^(yes|no)\b/i.test(text)) return "I have done nothing. To answer a question, press a button on its card.";
 
     const words = text.match(/\S+/g)?.length ?? 0;
     return `We have both signed and stored your ${words === 1 ? "word" : `${words} words`}. Try "order a pizza".`;
