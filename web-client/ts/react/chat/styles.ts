@@ -141,7 +141,7 @@ const FRAME = `
 .conclave-bar .conclave-title { display: -webkit-box; -webkit-box-orient: vertical; -webkit-line-clamp: 3; white-space: normal; }
 /* The person must know who reads her posts. */
 .conclave-bar .conclave-names { white-space: normal; }
-@media (max-width: 30rem) { .conclave-bar > .conclave-faces { display: none; } .conclave-bar .conclave-names { font-size: 0.875rem; } }
+@media (max-width: 30rem) { .conclave-bar > .conclave-faces { display: none; } .conclave-bar h2 { font-size: 0.875rem; } }
 .conclave-export:not(:empty) {
   display: grid; gap: 0.5rem; min-height: 3rem; padding: 0.75rem 1rem; overflow-y: auto;
   border-bottom: 1px solid var(--_line); background: var(--_sunken); font-size: 0.8125rem;
@@ -220,14 +220,14 @@ const POSTS = `
 
 .conclave-receipt {
   --_size: 1.125rem;
-  display: flex; flex-wrap: wrap; gap: 0 0.625rem; align-items: center; width: fit-content; min-height: 1.75rem;
+  display: flex; flex-wrap: wrap; gap: 0 0.625rem; align-items: center; width: fit-content; min-height: 1.75rem; padding-block: 0.25rem;
   border-radius: var(--_radius); color: var(--_quiet); font-size: 0.75rem; list-style: none; cursor: pointer;
 }
 /* Only for screen readers. A search or a copy skips generated text, and its alternative, after the slash, needs no layout either. */
 .conclave-spoken { position: absolute; width: 1px; height: 1px; overflow: hidden; clip-path: inset(50%); white-space: nowrap; }
 .conclave-spoken::before { content: attr(data-text); content: "." / attr(data-text); }
 .conclave-receipt::-webkit-details-marker { display: none; }
-.conclave-post[data-mine] .conclave-receipt { flex-direction: row-reverse; margin-inline-start: auto; }
+.conclave-post[data-mine] .conclave-receipt { flex-direction: row-reverse; margin-inline-start: auto; text-align: end; }
 /* Otherwise a page from right to left tears "7:15 AM" apart. */
 .conclave-time, .conclave-outcome, .conclave-when { unicode-bidi: plaintext; }
 .conclave-time { margin-inline-end: 0.25rem; }
@@ -261,10 +261,13 @@ const POSTS = `
 .conclave-attachment bdi { overflow: hidden; font-weight: 600; }
 .conclave-attachment small { color: var(--_quiet); unicode-bidi: plaintext; }
 .conclave-bubble .conclave-picture {
-  margin: 0; padding: 0.375rem 0.625rem 0.625rem; border: 1px solid var(--_line); border-radius: calc(1.5 * var(--_radius));
+  margin: 0 0 -0.375rem; padding: 0.375rem 0.625rem 0; border: 1px solid var(--_line); border-bottom: 0;
+  border-radius: calc(1.5 * var(--_radius)) calc(1.5 * var(--_radius)) 0 0;
   background: var(--_background); color: var(--_quiet); font-size: 0.75rem;
 }
 .conclave-bubble > .conclave-picture { margin-inline: -0.375rem; }
+/* A picture and its file are one card. Otherwise a name between two pictures could belong to either. */
+.conclave-picture + .conclave-attachment { border-top: 0; border-top-left-radius: 0; border-top-right-radius: 0; }
 .conclave-picture > div {
   display: flex; flex-direction: column; gap: 0.5rem; align-items: center; justify-content: center; width: 20rem; min-width: 100%; max-width: 100%; height: 15rem;
   margin-top: 0.25rem; border: 1px solid var(--_edge); background: var(--_sunken); font-size: 0.8125rem; text-align: center;
