@@ -365,6 +365,23 @@ test("the chat's button loads a buried post, and its warning goes", async (t) =>
   assert.match(chat.textContent, /A correction/);
 });
 
+test("a damaged link gets plain words that do not quote it, and the log has the advice for the app", async (t) => {
+  const { mock } = t.mock.method(ann.log, "warn", () => {});
+  const isAdvised = () => mock.calls.some((call) => call.arguments[0].includes("addressWith"));
+  const chat = await rendered(Chat, { address: "Call 555 0100" }, (page) => (isAdvised() ? page : undefined));
+  assert.match(chat.textContent, /no such conversation/);
+  assert.doesNotMatch(chat.textContent, /555|addressWith/);
+});
+
+test("the chat does not say that a conversation with an unknown agent begins", async () => {
+  const chat = await rendered(
+    Chat,
+    { address: "agent:mistyped" },
+    (page) => page.querySelector("[data-kind=unregistered]") && page,
+  );
+  assert.doesNotMatch(chat.textContent, /begins here/);
+});
+
 test("the plain starter points out a changed row, and says at its field why a post would be marked", async () => {
   const view = await conversation(ann, ben.address).load();
   const [row] = view.rows;
@@ -382,6 +399,8 @@ test("the plain starter says that a post needs its author online again", async (
   assert.match(postItem({ ...row, mine: true }).textContent, /needs you online again/);
   assert.match(postItem({ ...row, mine: false, receivedAt: 1 }).textContent, /Waiting for ann/);
   assert.doesNotMatch(postItem({ ...row, mine: false, receivedAt: undefined }).textContent, /Waiting for/);
+  const members = [{ agent: ann.address }, { agent: "agent:bob", isAwaited: true }];
+  assert.match(postItem({ ...row, mine: true }, false, members).textContent, /Waiting for bob\. This needs you/);
 });
 
 // This ends the conversation.

@@ -285,7 +285,7 @@ describe("the code that we show", () => {
       return [backgroundColor, borderRadius, fontSize, bubble.closest(".shop-chat").offsetHeight];
     });
     assert.deepEqual(styles, ["rgb(102, 51, 153)", "0px", "20px", 384]);
-    assert.match(await page.getByRole("alert").textContent(), /"user:bob" is not the address.*addressWith/);
+    await page.getByText("There is no such conversation").waitFor();
     await page.getByText("Choose a conversation").waitFor();
     assert.deepEqual(page.said, []);
   });

@@ -100,7 +100,9 @@ export function Timeline({ own, view, isFinal, reading, show, ...props }: Timeli
       >
         <div>
           {hasOlder && <Button label={words.older} onPress={andFocus(() => void view.loadOlder())} />}
-          {!hasOlder && !error && <p className="conclave-hint">{isLoading ? words.loading : words.beginning}</p>}
+          {!hasOlder && !error && view.unregistered.length === 0 && (
+            <p className="conclave-hint">{isLoading ? words.loading : words.beginning}</p>
+          )}
           <ol className="conclave-items" onKeyDown={onKeyDown}>
             {items}
           </ol>

@@ -1,5 +1,5 @@
 /** `rules/notices.ts` decides what a chat says, and whether the person can write. This file collects its facts. Start at `useChatFacts`. */
-import { useMemo } from "react";
+import { useEffect, useMemo } from "react";
 import type { Endpoint } from "../../endpoint/endpoint.js";
 import type { Address, AgentAddress } from "../../rules/types.js";
 import { LiveValue } from "../../conversations/live.js";
@@ -56,12 +56,22 @@ export function useLastingGap({ gap }: Pick<ConversationSnapshot, "gap">): Conve
   return useHasLasted(gap, gap === "loading" ? GAP_DELAY_MS : 0) ? gap : undefined;
 }
 
+/** The person reads only that her link is wrong. But the fault may be the app's, so its developer gets advice. */
+function useAddressAdvice({ error }: ConversationSnapshot): void {
+  const log = useEndpoint()?.log;
+  const isInvalid = error?.code === "invalid-address";
+  useEffect(() => {
+    if (isInvalid) log?.warn("the chat's address is invalid: use `agent:NAME`, or the result of `addressWith`");
+  }, [log, isInvalid]);
+}
+
 export function useChatFacts(
   address: Address,
   own: AgentAddress | undefined,
   known: Pick<ChatFacts, "view" | "isEndedByApp" | "isLoadingUnread" | "missed">,
 ): ChatFacts {
   const { view } = known;
+  useAddressAdvice(view);
   // Behind an overdue post of hers, the next one will wait too. So she is told at once.
   const isOverdue = useIsOverdue(view.rows.find(({ author, status }) => author === own && status !== "certified"));
   return {

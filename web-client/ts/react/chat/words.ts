@@ -41,6 +41,8 @@ export interface ChatWords {
   readonly isEnded: string;
   /** Marks a conversation in the list in which a post needs this device online again. */
   readonly isNeedingYou: string;
+  /** Marks a conversation in the list in which a post could not be stored. The line still shows the last post that was. */
+  readonly hasUnsent: string;
   /** Marks one of several lines with the same people, if one of them has used another device since. */
   readonly earlierDevice: string;
   /** Stands in the list before a last post that has the warning `fromRetired`. */
@@ -141,7 +143,7 @@ export interface ChatWords {
   readonly fileCountLimit: (count: number) => string;
   /** For a text of more than about 31,000 bytes. */
   readonly tooLong: string;
-  /** Stands before the reason why a post was not stored, and marks its conversation in the list. */
+  /** Stands before the reason why a post was not stored. */
   readonly notSent: string;
   /** For a post of which it is not known whether it was stored. */
   readonly maybeSent: string;
@@ -199,6 +201,8 @@ export interface ChatWords {
   readonly elsewhere: string;
   /** The address is that of a group without this user. */
   readonly foreign: string;
+  /** The address cannot name a conversation, as in a link that was cut off. */
+  readonly invalidAddress: string;
   /** The server knows no agents of these names. */
   readonly unregistered: (names: string) => string;
   /** A post waits for these members, who have used other devices since. */
@@ -329,6 +333,7 @@ export const CHAT_WORDS: ChatWords = {
   isInvitation: "Invitation",
   isEnded: "Ended",
   isNeedingYou: "Needs you again",
+  hasUnsent: "Has unsent post",
   earlierDevice: "Earlier device",
   isRetired: "Retired device:",
   noPosts: "No posts yet",
@@ -384,7 +389,7 @@ export const CHAT_WORDS: ChatWords = {
   maybeSent: "This may have been sent. Look for it above before you send it again.",
   remove: "Remove",
   download: "Download",
-  picture: "Still picture. The file may show more.",
+  picture: "Picture. The file may show more.",
   showPicture: "Show picture",
   pictureTooLarge: "This picture is too large to show here.",
   noPicture: "This file cannot be shown as a picture.",
@@ -414,6 +419,7 @@ export const CHAT_WORDS: ChatWords = {
   elsewhere: "This conversation is on another of your devices. Open it there.",
   ended: "This conversation has ended. Its posts stay on the devices that took part.",
   foreign: "You cannot read or write in this conversation. The link may be meant for somebody else.",
+  invalidAddress: "There is no such conversation. The link may be incomplete.",
   unregistered: (names) => `Nobody here is called ${names}, so a post cannot be sent yet. Check the name or the link.`,
   moved: (names) =>
     `${names} last used another device, which does not get this conversation. What was sent here cannot be withdrawn, and still arrives if the earlier device is opened.`,

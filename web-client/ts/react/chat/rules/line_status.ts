@@ -2,7 +2,7 @@
 import type { ConversationSummary } from "../../../conversations/rules/types.js";
 
 /** Each is also the key of its words. */
-type LineStatus = "notSent" | "isEnded" | "earlierDevice" | "isNeedingYou" | "isInvitation";
+type LineStatus = "hasUnsent" | "isEnded" | "earlierDevice" | "isNeedingYou" | "isInvitation";
 
 interface LineFacts {
   readonly hasFailed: boolean;
@@ -14,7 +14,7 @@ export function lineStatusOf(
   { isEnded, isInvitation }: ConversationSummary,
   { hasFailed, isEarlier, needsYou }: LineFacts,
 ): LineStatus | undefined {
-  if (hasFailed) return "notSent";
+  if (hasFailed) return "hasUnsent";
   if (isEnded) return "isEnded";
   if (isEarlier && !isInvitation) return "earlierDevice";
   if (needsYou) return "isNeedingYou";

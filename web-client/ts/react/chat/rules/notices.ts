@@ -57,6 +57,7 @@ export type Notice =
       readonly kind:
         | "elsewhere"
         | "foreign"
+        | "invalidAddress"
         | "retired"
         | "ended"
         | "readOnly"
@@ -90,6 +91,8 @@ function finalNotice({ view, warnings, connection, isEndedByApp }: ChatFacts): N
   if (connection.status === "retired") return { kind: "retired" };
   if (hasCode(view.error, "not-a-member")) return { kind: isEndedByApp ? "ended" : "elsewhere" };
   if (hasCode(view.error, "foreign-group")) return { kind: "foreign" };
+  // The error's message quotes the address, which anybody can put into a link.
+  if (hasCode(view.error, "invalid-address")) return { kind: "invalidAddress" };
   if (isEndedByApp) return { kind: "ended" };
   if (view.isEnded)
     return { kind: "membersRetired", members: partiesOf(view.members.filter(({ device }) => device === "retired")) };
@@ -172,7 +175,7 @@ export function noticesOf(facts: ChatFacts): Notice[] {
   const changed = partiesOf(view.members.filter(({ agent }) => warnings.changedKeys.includes(agent)));
   if (changed.length > 0) notices.push({ kind: "changedKey", members: changed });
   const error = [view.error, connection.error].find(
-    (one) => one && !hasCode(one, "not-a-member", "foreign-group", "device-retired"),
+    (one) => one && !hasCode(one, "not-a-member", "foreign-group", "invalid-address", "device-retired"),
   );
   if (error !== undefined) notices.push({ kind: "error", error, canRetry: connection.status === "failed" });
   if (view.hasNewer) notices.push({ kind: "newer" });

@@ -27,7 +27,7 @@ export class Assistant extends AgentObject<Env> {
     if (replyTo && (text === "Yes" || text === "No"))
       return this.use((endpoint) => this.#decide(endpoint, message, replyTo, text === "Yes"));
     // A typed yes names no proposal.
-    if (/^(yes|no)\b/i.test(text)) return "I have done nothing. To answer a question, press a button on its card.";
+    if (/^(yes|no)\b/i.test(text)) return "That changes nothing. To answer a question, press a button on its card.";
 
     const words = text.match(/\S+/g)?.length ?? 0;
     return `We have both signed and stored your ${words === 1 ? "word" : `${words} words`}. Try "order a pizza".`;

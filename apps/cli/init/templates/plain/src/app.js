@@ -107,8 +107,8 @@ function chat(endpoint) {
 }
 
 function show(snapshot) {
-  const { rows, hasOlder, changedRows } = snapshot;
-  element("posts").replaceChildren(...rows.map((row) => postItem(row, changedRows.includes(row.key))));
+  const { rows, members, hasOlder, changedRows } = snapshot;
+  element("posts").replaceChildren(...rows.map((row) => postItem(row, changedRows.includes(row.key), members)));
   element("older").hidden = !hasOlder;
   // The browser lays out this hidden element too, so it gets only the start of a long text.
   const [start, more] = textBlocks(rows.findLast(({ mine }) => !mine)?.text ?? "");

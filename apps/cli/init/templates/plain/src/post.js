@@ -40,15 +40,17 @@ function quote(quotation) {
 }
 
 /** Every post needs its sender for a moment. So the style sheet hides this line until the post is 1.5 seconds old. */
-function waitLine({ mine, author, receivedAt, at }) {
-  const own = "This needs you online again. Keep this page open, or come back later.";
+function waitLine({ mine, author, receivedAt, at }, members) {
+  const awaited = members.filter(({ isAwaited }) => isAwaited).map(({ agent }) => nameOf(agent));
+  const others = awaited.length > 0 ? `Waiting for ${awaited.join(", ")}. ` : "";
+  const own = `${others}This needs you online again. Keep this page open, or come back later.`;
   const line = make("small", "wait", mine ? own : `Waiting for ${nameOf(author)} to be online again.`);
   line.style.animationDelay = `${Math.min((receivedAt ?? at ?? 0) - Date.now(), 0)}ms`;
   return line;
 }
 
 /** Until a post is certified, a dishonest author can still change it. Show it, but never act on it. */
-export function postItem(row, isChanged) {
+export function postItem(row, isChanged, members = []) {
   const { author, mine, receivedAt, at, status, entry } = row;
   // `receivedAt` is the server's time. `at` is whatever date the sender gave.
   const time = receivedAt ? timeText(receivedAt) : at && `${timeText(at)}${mine ? "" : ", by the sender's word"}`;
@@ -68,7 +70,7 @@ export function postItem(row, isChanged) {
       [nameOf(author), time, entry && `#${entry.position + 1}`, state].filter(Boolean).join(" · "),
     ),
     // After an absence, the newest posts show first and have no time yet. They may have been certified long ago.
-    row.needsAuthor && (mine || receivedAt !== undefined) && waitLine(row),
+    row.needsAuthor && (mine || receivedAt !== undefined) && waitLine(row, members),
   );
 }
 
