@@ -22,6 +22,12 @@ test("four formats are pictures, and no other", () => {
     assert.equal(check(ascii(text)), "no-picture");
 });
 
+test("the tables of an AVIF are never parsed", (t) => {
+  const reads = t.mock.method(DataView.prototype, "getUint32");
+  assert.equal(check("00000010", ascii("ftypavif0000"), "0000000c", ascii("meta0000")), "no-picture");
+  assert.equal(reads.mock.callCount(), 0);
+});
+
 test("a phone's photo fits, but not more pixels or bytes", () => {
   assert.equal(checkJpeg(segment("e1", `ffd8${TINY}`), "0000ff", frameHeader(8_192, 6_144)), "picture");
   assert.equal(checkJpeg(HUGE), "too-large");

@@ -81,8 +81,12 @@ const IS_UNAMBIGUOUS: Partial<Record<string, (file: DataView, size: Size) => boo
   webp: () => true,
 };
 
+/** The library also parses AVIF and HEIC, which are never shown. It would take seconds, and 800 MB, for a file of nothing but their tables. */
+const SIGNATURE = /^(?:\x89PNG\r\n|\xff\xd8\xff|GIF8|RIFF)/;
+
 /** Says whether a browser may decode these bytes. */
 export function checkPicture(bytes: Uint8Array): PictureCheck {
+  if (!SIGNATURE.test(String.fromCharCode(...bytes.subarray(0, 6)))) return "no-picture";
   try {
     const header = imageDimensionsFromData(bytes);
     const isUnambiguous = header && IS_UNAMBIGUOUS[header.type];
