@@ -4,6 +4,8 @@ import { element } from "../shared/dom.js";
 
 /** Each keeps up to 2.6 MB. */
 const PICTURES_MAX = 100;
+/** What style.css gives a picture. */
+const BOX = { width: 400, height: 400 };
 
 /** What stands below a file's line: its picture, or why that is missing. */
 export type Pictures = ReadonlyMap<ReportedFile, HTMLElement>;
@@ -37,7 +39,7 @@ export async function picturesOf({ files }: Report, supplied: readonly File[], s
     } else {
       firstUses.set(file, named);
       const canvas = element("canvas", { role: "img", "aria-label": `File ${named.number}` });
-      const check = await drawPicture(file, canvas, signal);
+      const check = await drawPicture(file, canvas, BOX, signal);
       if (check === "picture") drawn += 1;
       if (check !== "no-picture")
         pictures.set(named, check === "picture" ? figure(named, canvas) : note(REFUSALS[check]));

@@ -22,8 +22,18 @@ interface Canvas {
   getContext(kind: "2d", settings: object): unknown;
 }
 
-function paint(bitmap: ImageBitmap, canvas: Canvas): void {
-  const scale = Math.min(1, DRAWN_SIDE_MAX / Math.max(bitmap.width, bitmap.height));
+/**
+ * In CSS pixels.
+ * @inline
+ */
+interface Box {
+  readonly width: number;
+  readonly height: number;
+}
+
+function paint(bitmap: ImageBitmap, canvas: Canvas, box: Box): void {
+  const fit = devicePixelRatio * Math.min(box.width / bitmap.width, box.height / bitmap.height);
+  const scale = Math.min(1, fit, DRAWN_SIDE_MAX / Math.max(bitmap.width, bitmap.height));
   canvas.width = Math.max(1, Math.round(bitmap.width * scale));
   canvas.height = Math.max(1, Math.round(bitmap.height * scale));
   // This keeps the pixels off the graphics card, which can lose them.
@@ -39,9 +49,12 @@ function paint(bitmap: ImageBitmap, canvas: Canvas): void {
  * It gives the canvas the picture's shape, with at most 800 pixels on a side. Unless the result is `picture`, nothing is drawn.
  * It needs a browser. In a report, draw only a file whose `status` is `matches`.
  *
+ * `box` is the room that your page gives the canvas. A browser shrinks a larger canvas by skipping pixels, and a liar can put another
+ * picture into those that remain.
+ *
  * @throws the signal's reason, or `invalid-options` if the file cannot be read.
  */
-export function drawPicture(file: Blob, canvas: Canvas, signal: AbortSignal): Promise<PictureCheck> {
+export function drawPicture(file: Blob, canvas: Canvas, box: Box, signal: AbortSignal): Promise<PictureCheck> {
   return decoding.run(signal, async () => {
     const bytes = await bytesOf(file);
     const check = checkPicture(bytes);
@@ -52,7 +65,7 @@ export function drawPicture(file: Blob, canvas: Canvas, signal: AbortSignal): Pr
     if (bitmap === undefined) return "damaged";
     try {
       signal.throwIfAborted();
-      paint(bitmap, canvas);
+      paint(bitmap, canvas, box);
       return check;
     } finally {
       bitmap.close();

@@ -58,10 +58,13 @@ function Drawing({ endpoint, onFailure, show, ...props }: DrawingProps): ReactNo
   const [isDrawn, setIsDrawn] = useState(false);
   useEffect(() => {
     const canvas = ref.current as HTMLCanvasElement;
+    const { clientWidth: width, clientHeight: height } = canvas.parentElement as HTMLElement;
     const loading = new AbortController();
     const { signal } = loading;
     loads
-      .run(signal, async () => drawPicture(await endpoint.download(file, { signal }), canvas, signal))
+      .run(signal, async () =>
+        drawPicture(await endpoint.download(file, { signal }), canvas, { width, height }, signal),
+      )
       .then(
         (check) => (check === "picture" ? setIsDrawn(true) : onFailure(check)),
         (error: unknown) => signal.aborted || onFailure({ error }),
