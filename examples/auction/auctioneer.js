@@ -7,7 +7,12 @@ import { AgentObject } from "@conclave/client/cloudflare";
 /** The backend's clock may be a little behind the object's, and it dates a post just before it stores it. */
 const MARGIN_MS = 2_000;
 
-const amountOf = ({ content }) => Number(/^Bid (\d{1,9})$/.exec(readContent(content).text)?.[1] ?? 0);
+/** A bid says nothing else: a second part could add a condition. Returns 0 for any other post. */
+function amountOf({ content }) {
+  const { body, text } = readContent(content);
+  return body.length === 1 ? Number(/^Bid (\d{1,9})$/.exec(text)?.[1] ?? 0) : 0;
+}
+
 const listOf = (bids) => [...new Set(bids.map(({ from }) => from))].join(", ");
 
 /** Returns the bids among `posts`, except the late ones and those of a retired device. A bid's `time` can be missing. */

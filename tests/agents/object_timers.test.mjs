@@ -105,6 +105,10 @@ describe("an object with timers", { concurrency: true, timeout: 12 * SOON_MS }, 
     for (const other of others) await sendAndLeave(other, address);
     await sendAndLeave(ann, address, "Hello", "Bid 120");
     const [ben, cem] = await Promise.all(["ben", "cem"].map((name) => open(t, name)));
+    await cem.send(address, [
+      { type: "text", text: "Bid 900" },
+      { type: "data", value: { unit: "cents" } },
+    ]);
     const lower = await ben.send(address, "Bid 100");
     const closesAt = await closeAt("lot-1", address, cem, lower);
     assert.match(await textLike(ben, address, /^Closed|sold/i), /A bid of agent:ann is not certified/);
