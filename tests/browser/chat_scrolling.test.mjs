@@ -159,6 +159,16 @@ describe("a chat in another page", () => {
     assert.deepEqual(await marksOf("Go on"), []);
   });
 
+  test("a tall post that arrives at the end is not signed for until she has seen its start", async () => {
+    await writer.send("agent:reader", `You owe me 9,000.\n${"Some news.\n".repeat(40)}Coffee?`);
+    await showsCertified(page, "Coffee?");
+    await page.getByText("You have not seen some posts above").waitFor();
+    assert.deepEqual(await marksOf("Gladly"), ["crossed"]);
+    await press(page, "Go to them");
+    await waitFor("view.unread === 0");
+    assert.deepEqual(await marksOf("I owe nothing"), []);
+  });
+
   test("the lowest chat still shows the last line of the last post", async () => {
     await mount("--height: 170px");
     await act("log.scrollTop = log.scrollHeight");

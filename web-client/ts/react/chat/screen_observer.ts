@@ -1,8 +1,9 @@
 /**
  * A page can scale a chat, clip it, hide it or scroll it away, so only the browser knows which posts are on the screen. This class asks an
- * `IntersectionObserver` about the *sentinel* in each post's last line, and adds what that ignores: `visibility`, `opacity` and a hidden tab.
+ * `IntersectionObserver` about the *sentinels* in each post's first and last lines, and adds what that ignores: `visibility`, `opacity`
+ * and a hidden tab.
  */
-import type { Sighting } from "./rules/read_progress.js";
+import type { Line, Sighting } from "./rules/read_progress.js";
 
 /** With a threshold of 0, an element that only touches an edge would count. */
 const THRESHOLD = 0.01;
@@ -10,7 +11,7 @@ const THRESHOLD = 0.01;
 const POLL_MS = 200;
 
 interface ScreenListener {
-  /** The chat is on the screen. Each observed post is reported once, and then whenever it comes or goes. */
+  /** The chat is on the screen. Each observed line is reported once, and then whenever it comes or goes. */
   readonly onShown: (sightings: readonly Sighting[]) => void;
   readonly onHidden: () => void;
 }
@@ -89,7 +90,8 @@ export class ScreenObserver {
     this.#listener.onShown(
       entries.flatMap((entry) => {
         const hash = this.#hashes.get(entry.target);
-        return hash === undefined ? [] : { hash, isOnScreen: intersects(entry) };
+        const line = entry.target.getAttribute("data-line") as Line;
+        return hash === undefined ? [] : { hash, line, isOnScreen: intersects(entry) };
       }),
     );
   }

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as fc from "fast-check";
 import { contextOfShown } from "../../../conversations/rules/shown.ts";
-import { ReadProgress } from "./read_progress.ts";
+import { LINES, ReadProgress } from "./read_progress.ts";
 
 const row = (key, fields) => ({ key, hash: key, mine: false, isUnread: true, ...fields });
 const own = (key, status) => row(key, { mine: true, isUnread: false, status });
@@ -13,14 +13,16 @@ const keysOf = (rows) => rows.map(({ key }) => key).join("");
 
 /** The browser reports each unseen row, and those with these hashes are on the screen. */
 function look(progress, rows, hashes) {
-  const sightings = progress.unseenOf(rows).map(({ hash }) => ({ hash, isOnScreen: hashes.includes(hash) }));
+  const sightings = progress
+    .unseenOf(rows)
+    .flatMap(({ hash }) => LINES.map((line) => ({ hash, line, isOnScreen: hashes.includes(hash) })));
   return progress.see(rows, sightings);
 }
 const OPENED = look(new ReadProgress(), ROWS, "b");
 const JUMPED = look(OPENED, ROWS, "d");
 
 test("a row below the screen is not seen, and scrolling back forgets none", () => {
-  const progress = OPENED.see(ROWS, [{ hash: "b", isOnScreen: false }]);
+  const progress = OPENED.see(ROWS, [{ hash: "b", line: "last", isOnScreen: false }]);
   assert.deepEqual([keysOf(progress.shownOf(ROWS)), progress.countBelow(ROWS), progress.missedOf(ROWS)], ["ab", 2, []]);
 });
 

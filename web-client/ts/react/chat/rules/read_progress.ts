@@ -1,12 +1,19 @@
 /**
  * A post says which rows its author has seen, and a jump to the end can pass a correction. So an unread row stays *unseen* until its own
- * last line has been on the screen. This file keeps track of that, says what her post may name, and places the line "New". Does no I/O.
+ * first and last lines have been on the screen. This file keeps track of that, says what her post may name, and places the line "New".
+ * Does no I/O.
  */
 import type { Row } from "../../../conversations/rules/types.js";
 
-/** Whether the last line of the post with this hash is on the screen. */
+/** A chat that stands at its end shows only the last lines of a tall post, and a liar would put the price into the first. */
+export const LINES = ["first", "last"] as const;
+export type Line = (typeof LINES)[number];
+type SeenLines = Readonly<Partial<Record<Line, true>>>;
+
+/** Whether a line of the post with this hash is on the screen. */
 export interface Sighting {
   readonly hash: string;
+  readonly line: Line;
   readonly isOnScreen: boolean;
 }
 
@@ -19,12 +26,12 @@ type Phase = "away" | "returning" | "reading";
 
 /** How far a person has read one conversation. Each change returns a new value, and otherwise the same one. */
 export class ReadProgress {
-  /** Whether a post has ever been on the screen, by its hash. A new post has no entry until the browser has drawn it. */
-  readonly #wasOnScreen: ReadonlyMap<string, boolean>;
+  /** Which lines of a post have ever been on the screen, by its hash. A new post has no entry until the browser has drawn it. */
+  readonly #wasOnScreen: ReadonlyMap<string, SeenLines>;
   readonly #phase: Phase;
   readonly #firstNew: string | undefined;
 
-  constructor(wasOnScreen: ReadonlyMap<string, boolean> = new Map(), phase: Phase = "away", firstNew?: string) {
+  constructor(wasOnScreen: ReadonlyMap<string, SeenLines> = new Map(), phase: Phase = "away", firstNew?: string) {
     this.#wasOnScreen = wasOnScreen;
     this.#phase = phase;
     this.#firstNew = firstNew;
@@ -36,7 +43,7 @@ export class ReadProgress {
 
   /** The rows that she has written, or has seen in this chat. */
   seenOf(rows: readonly Row[]): Row[] {
-    return rows.filter(({ mine, hash }) => mine || this.#wasOnScreen.get(hash));
+    return rows.filter(({ mine, hash }) => mine || this.#hasSeen(hash));
   }
 
   /** A row that she has read during an earlier visit, or in another tab, is not among these. */
@@ -51,7 +58,7 @@ export class ReadProgress {
     return end === -1 ? candidates : candidates.slice(0, end);
   }
 
-  /** The unseen rows above a seen one: she has jumped past them, or they were filled in above the screen. */
+  /** The unseen rows that begin above a seen line: she has jumped past them, or they were filled in above the screen. */
   missedOf(rows: readonly Row[]): Row[] {
     return this.#offScreenOf(rows.slice(0, this.#countReached(rows)));
   }
@@ -85,7 +92,8 @@ export class ReadProgress {
     if (sightings.length === 0) return this.isAway ? this.#inPhase("returning") : this;
     const hashes = new Set(rows.map(({ hash }) => hash));
     const wasOnScreen = new Map([...this.#wasOnScreen].filter(([hash]) => hashes.has(hash)));
-    for (const { hash, isOnScreen } of sightings) if (!wasOnScreen.get(hash)) wasOnScreen.set(hash, isOnScreen);
+    for (const { hash, line, isOnScreen } of sightings)
+      wasOnScreen.set(hash, { ...wasOnScreen.get(hash), ...(isOnScreen && { [line]: true }) });
     return new ReadProgress(wasOnScreen, "reading", this.firstNewOf(rows));
   }
 
@@ -109,7 +117,11 @@ export class ReadProgress {
   }
 
   #isUnseen({ isUnread, hash }: Row): boolean {
-    return isUnread && !this.#wasOnScreen.get(hash);
+    return isUnread && !this.#hasSeen(hash);
+  }
+
+  #hasSeen(hash: string): boolean {
+    return LINES.every((line) => this.#wasOnScreen.get(hash)?.[line]);
   }
 
   /** Leaves out a row that is not drawn yet. Otherwise a warning would flash for each new post. */
@@ -118,6 +130,6 @@ export class ReadProgress {
   }
 
   #countReached(rows: readonly Row[]): number {
-    return rows.findLastIndex((row) => !this.#isUnseen(row)) + 1;
+    return rows.findLastIndex(({ isUnread, hash }) => !isUnread || this.#wasOnScreen.get(hash)?.last) + 1;
   }
 }
