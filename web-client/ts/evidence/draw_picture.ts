@@ -31,17 +31,23 @@ interface Box {
   readonly height: number;
 }
 
-function paint(bitmap: ImageBitmap, canvas: Canvas, box: Box): void {
+/** Firefox's `drawImage` skips pixels, whatever quality it is asked for. Closes `bitmap`. */
+function shrink(bitmap: ImageBitmap, box: Box): Promise<ImageBitmap> {
   const fit = devicePixelRatio * Math.min(box.width / bitmap.width, box.height / bitmap.height);
   const scale = Math.min(1, fit, DRAWN_SIDE_MAX / Math.max(bitmap.width, bitmap.height));
-  canvas.width = Math.max(1, Math.round(bitmap.width * scale));
-  canvas.height = Math.max(1, Math.round(bitmap.height * scale));
+  const resizeWidth = Math.max(1, Math.round(bitmap.width * scale));
+  const resizeHeight = Math.max(1, Math.round(bitmap.height * scale));
+  return createImageBitmap(bitmap, { resizeWidth, resizeHeight, resizeQuality: "high" }).finally(() => bitmap.close());
+}
+
+function paint(bitmap: ImageBitmap, canvas: Canvas): void {
+  canvas.width = bitmap.width;
+  canvas.height = bitmap.height;
   // This keeps the pixels off the graphics card, which can lose them.
   const context = canvas.getContext("2d", { willReadFrequently: true }) as CanvasRenderingContext2D;
   context.fillStyle = "white";
   context.fillRect(0, 0, canvas.width, canvas.height);
-  context.imageSmoothingQuality = "high";
-  context.drawImage(bitmap, 0, 0, canvas.width, canvas.height);
+  context.drawImage(bitmap, 0, 0);
 }
 
 /**
@@ -61,11 +67,13 @@ export function drawPicture(file: Blob, canvas: Canvas, box: Box, signal: AbortS
     if (check !== "picture") return check;
     // The new blob has no type, so the author cannot choose the decoder.
     // Expected: an InvalidStateError, if the browser cannot decode it.
-    const bitmap = await createImageBitmap(new Blob([bytes])).catch(() => undefined);
+    const bitmap = await createImageBitmap(new Blob([bytes]))
+      .then((whole) => shrink(whole, box))
+      .catch(() => undefined);
     if (bitmap === undefined) return "damaged";
     try {
       signal.throwIfAborted();
-      paint(bitmap, canvas, box);
+      paint(bitmap, canvas);
       return check;
     } finally {
       bitmap.close();
