@@ -69,6 +69,15 @@ test("a new conversation is compared with each person's device in the deal, and 
   assert.deepEqual(record.deal.devices, ["ann2", "ben"]);
 });
 
+test("a return to an old conversation does not take the other person back to a device that she has left", () => {
+  const record = begun();
+  invite(record, "her phone", "ann2", ["ann2", "ben"]);
+  certify(record, post("her phone", "ann2", "my laptop is broken"), 1);
+  certify(record, post("first", "ben", "back"), 2);
+  invite(record, "her laptop", "ben2", ["ann", "ben2"]);
+  assert.deepEqual(record.deal.conversations.at(-1).changed, ["Ann", "Ben"]);
+});
+
 test("a post that has waited since before a move does not undo it", () => {
   const record = begun();
   record.onPost(post("first", "ann", "old"), false, 1);

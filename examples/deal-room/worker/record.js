@@ -19,7 +19,7 @@ function moveTo(deal, { address, devices }, now) {
  * Its storage has:
  *
  * - `deal`: the id, the title, the two users, the conversations, the address of the `current` one, and since when it is that
- *   (`movedAt`). Its `devices` are those of the current conversation, unless a user has since written from another one;
+ *   (`movedAt`). Its `devices` are those of the current conversation, unless a user has last written from another one;
  * - `note/ADDRESS/HASH`: a post's times, and whether its `device` counted. Until the history has the post, also its content as `json`;
  * - `announced/ADDRESS/AUTHOR`: the total length of that author's `json`;
  * - `count`: how many notes there are. It gives each its `order`, because several posts can have one time.
@@ -119,8 +119,10 @@ export class DealRecord {
       // Lookups can end in another order than they began.
       if (checks.every((check) => check === "ok") && certifiedAt >= deal.lastPostAt && note.seenAt >= deal.movedAt) {
         note.isReturn = conversation.hasCertified && address !== deal.current;
-        if (address === deal.current) deal.devices[side] = note.author;
-        else moveTo(deal, conversation, certifiedAt);
+        deal.devices[side] = note.author;
+        // Only a first post needs the other person's signature. A return says nothing about her device.
+        const devices = note.isReturn ? deal.devices : conversation.devices;
+        if (address !== deal.current) moveTo(deal, { address, devices }, certifiedAt);
         deal.lastPostAt = certifiedAt;
       }
       conversation.hasCertified = true;
