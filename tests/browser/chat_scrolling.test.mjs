@@ -19,7 +19,7 @@ const appOf = (url) => `import { Chat, ConclaveProvider, useConversation, useEnd
     window.view = useConversation("agent:writer");
   }
   const root = createRoot(host);
-  const chat = <Chat address="agent:writer" />;
+  const chat = <Chat address="agent:writer" renderData={({ data }) => <button>Pay {data}</button>} />;
   window.render = (hasChat, portal) => root.render(
     <StrictMode><ConclaveProvider url="${url}" name="reader">
       <Probe />
@@ -159,12 +159,12 @@ describe("a chat in another page", () => {
     assert.deepEqual(await marksOf("Go on"), []);
   });
 
-  test("a tall post that arrives at the end is not signed for until she has seen its start", async () => {
+  test("a tall post that arrives is shown from its start, and signed for once she has reached its end", async () => {
     await writer.send("agent:reader", `You owe me 9,000.\n${"Some news.\n".repeat(40)}Coffee?`);
     await showsCertified(page, "Coffee?");
-    await page.getByText("You have not seen some posts above").waitFor();
+    await drawn(page);
+    assert.equal(await isAtEnd(), false);
     assert.deepEqual(await marksOf("Gladly"), ["crossed"]);
-    await press(page, "Go to them");
     await waitFor("view.unread === 0");
     assert.deepEqual(await marksOf("I owe nothing"), []);
   });
@@ -226,6 +226,23 @@ describe("a chat in another page", () => {
       await waitFor("!view.hasOlder");
       await drawn(page);
     });
+  });
+
+  test("a card that a new post moves under her pointer takes no click in that moment", async () => {
+    await mount("");
+    await act("log.scrollTop = log.scrollHeight");
+    await writer.send("agent:reader", [{ type: "data", value: 90 }]);
+    await page.getByRole("button", { name: "Pay 90" }).click();
+    // This observer is younger than the chat's, so it runs after that one, in the same frame.
+    await act(`new ResizeObserver(() => {
+      const button = log.querySelector(".conclave-card button");
+      const { x, y, width, height } = button.getBoundingClientRect();
+      if (log.textContent.includes("Hurry")) window.isHit ??= document.elementFromPoint(x + width / 2, y + height / 2) === button;
+    }).observe(log.firstChild)`);
+    await writer.send("agent:reader", "Hurry");
+    await waitFor("window.isHit !== undefined");
+    assert.equal(await inPage("isHit"), false);
+    await page.getByRole("button", { name: "Pay 90" }).click();
   });
 
   test("sees nothing in a hidden iframe, also without checkVisibility, as in Safari 16", async () => {

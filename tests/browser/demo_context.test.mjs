@@ -38,8 +38,6 @@ describe("a post in the demo", () => {
     await bob.talkTo("mallory");
     await reply("Hello");
     await post(`${"Some news.\n".repeat(60)}Is the office open?`);
-    await bob.page.getByRole("button", { name: "Go to them" }).click();
-    await bob.page.getByRole("button", { name: "Go to them" }).waitFor({ state: "detached" });
     await bob.page.getByRole("log").evaluate((log) => log.scrollTo(0, log.scrollHeight));
     await drawn(bob.page);
     await input.fill("Yes, I agree");

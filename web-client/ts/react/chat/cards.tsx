@@ -13,12 +13,9 @@ import { useStableCallback } from "../use_stable_callback.js";
 import { Guarded, useGuarded, useGuardedText } from "./app_code.js";
 import type { DraftStore } from "./draft_store.js";
 import type { Presenter } from "./presenter.js";
-import { awaitsOwnReply, isSameThread, takesReplies, type Thread, threadsOf } from "./rules/cards.js";
+import { awaitsOwnReply, INPUT_DELAY_MS, isSameThread, takesReplies, type Thread, threadsOf } from "./rules/cards.js";
 import { type SenderProps, useDraftStore, useHasReplied } from "./use_draft.js";
 import { useHasLasted } from "./use_has_lasted.js";
-
-/** A new card can appear under the pointer just before a click. Browsers delay their permission prompts for the same reason. */
-const INPUT_DELAY_MS = 500;
 
 /** What {@link ChatProps.renderData} gets for one data part. */
 export interface DataCard {

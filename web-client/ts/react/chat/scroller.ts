@@ -4,6 +4,7 @@
  *
  * It does its own scroll anchoring. Safari has none before version 27, and no browser anchors at the very top, where older posts are added.
  */
+import { INPUT_DELAY_MS } from "./rules/cards.js";
 
 /** A reader this close to the end follows new posts. */
 const END_PIXELS = 40;
@@ -33,6 +34,7 @@ export class Scroller {
   #last = { top: 0, isAtEnd: true };
   #quietUntil = 0;
   #firstPost: Element | null = null;
+  #unmark: ReturnType<typeof setTimeout> | undefined;
 
   constructor(element: HTMLElement) {
     this.#element = element;
@@ -50,7 +52,10 @@ export class Scroller {
     const element = this.#element;
     const onScroll = (): void => this.#takeScroll();
     element.addEventListener("scroll", onScroll);
-    const sizes = new ResizeObserver(() => this.keepPlace());
+    const sizes = new ResizeObserver(() => {
+      this.keepPlace();
+      if (this.#place.kind !== "anchor") this.#markAsMoved();
+    });
     for (const box of [element, ...element.children]) sizes.observe(box);
     return () => {
       element.removeEventListener("scroll", onScroll);
@@ -103,9 +108,13 @@ export class Scroller {
     this.#place = this.#findPlace();
   }
 
+  postAt(index: number): HTMLElement | undefined {
+    return this.#element.querySelectorAll<HTMLElement>(".conclave-post")[index];
+  }
+
   /** Shows the post with this index, and gives it the keyboard's focus. */
   goTo(index: number, block?: "nearest" | "start"): void {
-    const post = this.#element.querySelectorAll<HTMLElement>(".conclave-post")[index];
+    const post = this.postAt(index);
     if (post === undefined) return;
     post.querySelector<HTMLElement>(".conclave-receipt")?.focus({ preventScroll: true });
     this.reveal(post, block);
@@ -118,6 +127,13 @@ export class Scroller {
 
   get #topMax(): number {
     return this.#element.scrollHeight - this.#element.clientHeight;
+  }
+
+  /** The styles let no click reach a card that has just moved. A flood cannot keep her from it, because an anchored list does not move. */
+  #markAsMoved(): void {
+    this.#element.toggleAttribute("data-moved", true);
+    clearTimeout(this.#unmark);
+    this.#unmark = setTimeout(() => this.#element.removeAttribute("data-moved"), INPUT_DELAY_MS);
   }
 
   /** Chooses another place if the person has scrolled. */

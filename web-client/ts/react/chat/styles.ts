@@ -205,6 +205,7 @@ const POSTS = `
   contain: paint; overflow-x: auto; margin-inline: -0.375rem; padding: 0.625rem 0.75rem 0.25rem; border: 1px solid var(--_line);
   border-radius: calc(1.5 * var(--_radius)); background: var(--_background); color: var(--_text);
 }
+.conclave-scroller[data-moved] .conclave-card > div * { pointer-events: none !important; }
 .conclave-card > details > summary { width: fit-content; padding: 0.375rem 0.25rem; color: var(--_quiet); font-size: 0.75rem; cursor: pointer; }
 .conclave-card > details > .conclave-post-text { margin-bottom: 0.5rem; }
 /* A quotation leads here. */

@@ -61,17 +61,20 @@ function useScreen(
   useLayoutEffect(() => observer.current?.observe(new Set(rows.map(({ hash }) => hash))));
 }
 
-/** Keeps the reader's place. While `opensAt` names a row, the line "New" above it stays on the screen. */
-function useScroller(element: HTMLElement | null, rowCount: number, opensAt: string | undefined): Scroller | undefined {
+/** Keeps the reader's place. The line "New" stays on the screen when she returns, and so does the start of a post that arrives. */
+function useScroller(element: HTMLElement | null, rows: readonly Row[], progress: ReadProgress): Scroller | undefined {
+  const opensAt = progress.opensAt(rows);
+  const arrival = progress.firstArrivalOf(rows);
   const scroller = useMemo(() => (element === null ? undefined : new Scroller(element)), [element]);
   useLayoutEffect(() => scroller?.watch(), [scroller]);
   // This forces a layout, so a signature does not run it. If a row changes its size, `watch` notices that.
   useLayoutEffect(() => {
     const line = opensAt !== undefined && element?.querySelector<HTMLElement>(".conclave-first-new");
-    if (line) scroller?.stopAt(line);
+    const stop = line || (arrival !== undefined && scroller?.isAtEnd && scroller.postAt(arrival));
+    if (stop) scroller?.stopAt(stop);
     else scroller?.clearStop();
-    if (rowCount > 0) scroller?.keepPlace();
-  }, [element, scroller, rowCount, opensAt]);
+    if (rows.length > 0) scroller?.keepPlace();
+  }, [element, scroller, rows.length, opensAt, arrival]);
   return scroller;
 }
 
@@ -84,7 +87,7 @@ export function useReadProgress(view: ConversationSnapshot & ConversationActions
   const latest = useRef(progress);
   const update = useStableCallback((next: ReadProgress) => setProgress((latest.current = next)));
 
-  const scroller = useScroller(element, rows.length, progress.opensAt(rows));
+  const scroller = useScroller(element, rows, progress);
   const onShown = useStableCallback((sightings: readonly Sighting[]) => update(latest.current.see(rows, sightings)));
   const onHidden = useStableCallback(() => update(latest.current.hide()));
   const unseen = progress.unseenOf(rows);

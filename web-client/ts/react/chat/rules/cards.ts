@@ -5,6 +5,9 @@
 import type { ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
 import type { Writing } from "./notices.js";
 
+/** A card can appear or move under the pointer just before a click. Browsers delay their permission prompts for the same reason. */
+export const INPUT_DELAY_MS = 500;
+
 /** A post, and the rows that reply to it. */
 export interface Thread {
   readonly row: Row;

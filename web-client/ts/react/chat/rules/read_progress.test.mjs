@@ -31,6 +31,12 @@ test("a row that she has jumped past stays unread, also after her answer, and he
     assert.deepEqual([one.seenOf(ROWS), one.shownOf(ROWS), one.missedOf(ROWS)].map(keysOf), ["bd", "ab", "c"]);
 });
 
+test("the chat stops at the first row that arrives at its end, and not at one that is filled in above", () => {
+  const rows = [row("filled"), ...ROWS, row("e"), row("f")];
+  assert.equal(rows[OPENED.firstArrivalOf(rows)].key, "e");
+  assert.equal(look(OPENED, rows, "").firstArrivalOf(rows), undefined);
+});
+
 test("she may dismiss only the missed rows above a certified post of hers", () => {
   const rowsWith = (status) => [...ROWS, own("e", status), row("f"), row("g")];
   const progress = look(JUMPED, rowsWith("sent"), "g");

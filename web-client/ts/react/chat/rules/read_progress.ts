@@ -82,6 +82,12 @@ export class ReadProgress {
     return this.unseenOf(rows).find((row) => !missed.has(row))?.key;
   }
 
+  /** The index of the first row that has just arrived at the end. A chat that followed past its start would make her miss that. */
+  firstArrivalOf(rows: readonly Row[]): number | undefined {
+    const index = rows.findLastIndex(({ isUnread, hash }) => !isUnread || this.#wasOnScreen.has(hash)) + 1;
+    return index < rows.length ? index : undefined;
+  }
+
   /** The key of the row below the line "New". */
   firstNewOf(rows: readonly Row[]): string | undefined {
     return this.opensAt(rows) ?? this.#firstNew;
