@@ -52,7 +52,10 @@ class Profile {
       log: { onFailure: () => (error) => this.failures.push(error) },
     };
     const catalog = { get: async () => ({ posts: this.listed, invitations: new Map() }) };
-    const store = new RecollectionStore({ endpoint, catalog, closed, changes: { report: () => undefined } }, BEN);
+    const store = new RecollectionStore(
+      { endpoint, catalog, closed, recollectionChanges: { report: () => undefined } },
+      BEN,
+    );
     return async (certified, pending = []) => {
       const history = certified.map((post, position) => ({ ...post, position }));
       const entries = history.slice(-1);

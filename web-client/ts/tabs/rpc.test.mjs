@@ -99,12 +99,12 @@ describe("messages between tabs", () => {
       { protocol: PROTOCOL, values: currentValuesVersion(), operations: Object.keys(OPERATIONS).sort() },
       {
         // Raise `PROTOCOL` with any change below.
-        protocol: 13,
+        protocol: 14,
         values: 5,
         operations:
-          `acknowledge admitAddress agents announceSends arrivals awaited card checkRegistryKey choose choosePush clearStatistics clockOffset
+          `acknowledge admitAddress agents announceSends arrivals awaited card catchUp checkRegistryKey choose choosePush clearStatistics clockOffset
           contacts conversations createUpload drain findSent forget history holdSends invitations isRegistered
-          listValues load markDue name next nudge peek peekPage preview principal principals pushRound pushServerKey pushTarget
+          listValues load markDue name next noteActivity nudge peek peekPage preview principal principals pushRound pushServerKey pushTarget
           readValue registryKey retire safetyNumber scrub send
           sendOnce settled signHead startViewEvents statistics subscribe sweep timestamp unloadAll
           unsubscribe userId wake writeValue`.split(/\s+/),
