@@ -100,7 +100,7 @@ test("a bid behind a greeting says that it needs its author, and the others read
   await assertSays(ann, address, {
     ".conclave-outcome": /^Certified \| Waiting for ben, cem and dan \| Needs you online again$/,
     "[data-kind=comeBack]": /needs you online again/,
-    ".conclave-when": /^Needs you again$/,
+    ".conclave-when": /^Post needs you$/,
   });
   await goOnWithout(ann);
   await assertSays(ben, address, { ".conclave-outcome": /^Certified \| Certified \| Waiting for ann$/ });

@@ -271,11 +271,11 @@ const POSTS = `
 /* A picture and its file are one card. Otherwise a name between two pictures could belong to either. */
 .conclave-picture + .conclave-attachment { border-top: 0; border-top-left-radius: 0; border-top-right-radius: 0; }
 .conclave-picture > div {
-  display: flex; flex-direction: column; gap: 0.5rem; align-items: center; justify-content: center; width: 20rem; min-width: 100%; max-width: 100%; height: 15rem;
+  display: flex; flex-direction: column; gap: 0.5rem; align-items: center; justify-content: center; width: 20rem; min-width: 100%; max-width: 100%; aspect-ratio: 4 / 3; max-height: 15rem;
   margin-top: 0.25rem; border: 1px solid var(--_edge); background: var(--_sunken); font-size: 0.8125rem; text-align: center;
 }
 .conclave-picture p { margin: 0 0.5rem; }
-.conclave-picture canvas { width: 100%; height: 100%; object-fit: scale-down; }
+.conclave-picture canvas { flex: 1 1 0; width: 100%; contain: size; object-fit: scale-down; }
 .conclave-picture canvas[hidden] { display: none; }
 .conclave-chat .conclave-post-text a { outline-color: currentColor; color: inherit; font: inherit; text-decoration: underline; }
 .conclave-chat progress { width: 100%; accent-color: var(--_accent); }

@@ -332,7 +332,7 @@ export const CHAT_WORDS: ChatWords = {
   unread: "unread",
   isInvitation: "Invitation",
   isEnded: "Ended",
-  isNeedingYou: "Needs you again",
+  isNeedingYou: "Post needs you",
   hasUnsent: "Has unsent post",
   earlierDevice: "Earlier device",
   isRetired: "Retired device:",
