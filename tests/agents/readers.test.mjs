@@ -13,7 +13,7 @@ import { createRoot } from "react-dom/client";
 import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
 import { conversation, listDevices, retireDevice } from "../../target/client-package/dist/app.js";
 import { Chat, ConclaveProvider, ConversationList } from "../../target/client-package/dist/react.js";
-import { AutoDownloads, useIsAutoDownload } from "../../target/client-package/dist/react/chat/auto_downloads.js";
+import { AutoDownloads, useIsAutoDownload } from "../../target/client-package/dist/react/chat/post/auto_downloads.js";
 import { useLastingGap } from "../../target/client-package/dist/react/chat/use_chat_facts.js";
 import { checkExport, reportText } from "../../target/client-package/dist/verify.js";
 import { DELAYED, Deployment, temporaryFolder } from "../support/deployment.mjs";

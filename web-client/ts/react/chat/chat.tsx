@@ -7,9 +7,9 @@ import type { Address, AgentAddress, GroupAddress } from "../../rules/types.js";
 import type { Row } from "../../conversations/rules/types.js";
 import { useSession } from "../provider.js";
 import { useConversation } from "../use_conversations.js";
-import { AutoDownloads } from "./auto_downloads.js";
-import { CardsProvider, type DataCard, type DescribeData } from "./cards.js";
-import { Composer } from "./composer.js";
+import { AutoDownloads } from "./post/auto_downloads.js";
+import { CardsProvider, type DataCard, type DescribeData } from "./post/cards.js";
+import { Composer } from "./composer/composer.js";
 import { Header } from "./header.js";
 import { Notices } from "./notices.js";
 import type { ChatAppearance, Presenter } from "./presenter.js";
@@ -17,13 +17,13 @@ import { withStyles } from "./styles.js";
 import { asText } from "./rules/app_calls.js";
 import { isFinal, noticesOf, offersBlock, writingOf } from "./rules/notices.js";
 import { Alert } from "./task.js";
-import { Timeline } from "./timeline.js";
+import { Timeline } from "./timeline/timeline.js";
 import { useBeginAgain } from "./use_begin_again.js";
 import { useChatFacts } from "./use_chat_facts.js";
-import { type Attach, useFileDrop } from "./use_file_drop.js";
+import { type Attach, useFileDrop } from "./composer/use_file_drop.js";
 import { usePresenter } from "./use_presenter.js";
-import { useReadProgress } from "./use_read_progress.js";
-import { useSendUntilDrawn } from "./use_send_until_drawn.js";
+import { useReadProgress } from "./timeline/use_read_progress.js";
+import { useSendUntilDrawn } from "./composer/use_send_until_drawn.js";
 
 /** The props of {@link Chat}. */
 export interface ChatProps extends ChatAppearance {

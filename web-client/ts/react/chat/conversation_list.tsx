@@ -8,15 +8,15 @@ import type { ConversationSummary } from "../../conversations/rules/types.js";
 import { useConversations } from "../use_conversations.js";
 import { useStableCallback } from "../use_stable_callback.js";
 import { useGuardedText } from "./app_code.js";
-import type { DescribeData } from "./cards.js";
+import type { DescribeData } from "./post/cards.js";
 import { Faces, Names, Title } from "./names.js";
-import { useIsOverdue } from "./outcome.js";
+import { useIsOverdue } from "./post/outcome.js";
 import type { ChatAppearance, Presenter } from "./presenter.js";
 import { withStyles } from "./styles.js";
 import { lineStatusOf } from "./rules/line_status.js";
 import { timesOf } from "./rules/post.js";
 import { Alert, Button } from "./task.js";
-import { useDraft } from "./use_draft.js";
+import { useDraft } from "./composer/use_draft.js";
 import { usePresenter } from "./use_presenter.js";
 
 /** Strangers choose how many conversations there are, so the list grows only on request. */

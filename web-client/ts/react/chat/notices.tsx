@@ -5,7 +5,7 @@ import { useConnection } from "../provider.js";
 import type { Presenter } from "./presenter.js";
 import type { Notice } from "./rules/notices.js";
 import { Alert, Button, useTask } from "./task.js";
-import type { ReadProgressState } from "./use_read_progress.js";
+import type { ReadProgressState } from "./timeline/use_read_progress.js";
 
 function textOf(notice: Notice, show: Presenter): string {
   const { words } = show;

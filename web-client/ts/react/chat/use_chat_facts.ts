@@ -9,7 +9,7 @@ import { postsNeeding } from "../../conversations/rules/needs_author.js";
 import type { ConversationSnapshot } from "../../conversations/rules/types.js";
 import { useConnection, useEndpoint } from "../provider.js";
 import { useLive } from "../use_live.js";
-import { useIsOverdue } from "./outcome.js";
+import { useIsOverdue } from "./post/outcome.js";
 import { type ChatFacts, type Warnings, warningsOf } from "./rules/notices.js";
 import { useHasLasted } from "./use_has_lasted.js";
 

@@ -3,7 +3,7 @@
  * `IntersectionObserver` about the *sentinels* in each post's first and last lines, and adds what that ignores: `visibility`, `opacity`
  * and a hidden tab.
  */
-import type { Line, Sighting } from "./rules/read_progress.js";
+import type { Line, Sighting } from "../rules/read_progress.js";
 
 /** With a threshold of 0, an element that only touches an edge would count. */
 const THRESHOLD = 0.01;

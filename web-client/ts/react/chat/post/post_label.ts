@@ -1,7 +1,7 @@
 /** The arrow keys focus the line below a post, and a screen reader says only that line's name. This file puts the post into that name. */
-import { shortenedText } from "../../rules/display/excerpt.js";
-import type { Row } from "../../conversations/rules/types.js";
-import type { Presenter } from "./presenter.js";
+import { shortenedText } from "../../../rules/display/excerpt.js";
+import type { Row } from "../../../conversations/rules/types.js";
+import type { Presenter } from "../presenter.js";
 
 /** A name is spoken in one piece. The whole post stands above it, where a screen reader can move by lines. */
 const TEXT_LENGTH_MAX = 300;

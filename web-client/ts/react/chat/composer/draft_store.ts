@@ -2,9 +2,9 @@
  * A draft, and an upload, must outlive their component: the person may look at another conversation meanwhile. So this observable store
  * keeps one conversation's `Draft` for as long as the provider, and sends its posts. `rules/draft.ts` decides each change.
  */
-import type { Row } from "../../conversations/rules/types.js";
-import type { ConversationActions } from "../../conversations/types.js";
-import { type CardReply, Draft, type UnsentPost } from "./rules/draft.js";
+import type { Row } from "../../../conversations/rules/types.js";
+import type { ConversationActions } from "../../../conversations/types.js";
+import { type CardReply, Draft, type UnsentPost } from "../rules/draft.js";
 
 type Send = ConversationActions["send"];
 

@@ -10,14 +10,14 @@ import {
   useRef,
   useState,
 } from "react";
-import { safeFileName } from "../../rules/content/file_name.js";
-import { useLayoutEffect } from "../use_layout_effect.js";
-import { FileCard } from "./files.js";
-import type { Presenter } from "./presenter.js";
+import { safeFileName } from "../../../rules/content/file_name.js";
+import { useLayoutEffect } from "../../use_layout_effect.js";
+import { FileCard } from "../post/files.js";
+import type { Presenter } from "../presenter.js";
 import { RefusedFiles } from "./refused_files.js";
-import { addFiles, isTextPaste, type OfferedFile, type Refusals } from "./rules/attachments.js";
-import { isSendKey } from "./rules/enter_key.js";
-import { Alert, Button } from "./task.js";
+import { addFiles, isTextPaste, type OfferedFile, type Refusals } from "../rules/attachments.js";
+import { isSendKey } from "../rules/enter_key.js";
+import { Alert, Button } from "../task.js";
 import { Unsent } from "./unsent.js";
 import { type SenderProps, useDraft } from "./use_draft.js";
 import { type Attach, offeredFiles } from "./use_file_drop.js";

@@ -1,12 +1,12 @@
 /** Draws what `displayOf` says that a post shows. It decides nothing about a post, so the chat agrees with the report on an export. */
 import type { ReactNode } from "react";
-import type { PostMark } from "../../rules/display/types.js";
-import type { AgentAddress, Party } from "../../rules/types.js";
-import type { Row } from "../../conversations/rules/types.js";
+import type { PostMark } from "../../../rules/display/types.js";
+import type { AgentAddress, Party } from "../../../rules/types.js";
+import type { Row } from "../../../conversations/rules/types.js";
 import { QuotedText } from "./cards.js";
-import { Names } from "./names.js";
+import { Names } from "../names.js";
 import { Parts } from "./parts.js";
-import type { Presenter } from "./presenter.js";
+import type { Presenter } from "../presenter.js";
 
 /** Honest posts cross and overtake each other every day. If that were an alert, people would learn to overlook alerts. */
 const MARK_CLASSES: Record<PostMark["kind"], string> = {

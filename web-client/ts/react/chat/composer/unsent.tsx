@@ -1,10 +1,10 @@
 /** A post that has left the message field and has no row yet: its progress, or its failure, and what the person can do about it. */
 import type { ReactNode } from "react";
-import { hasCode } from "../../rules/errors.js";
-import { FileCard } from "./files.js";
-import type { Presenter } from "./presenter.js";
-import type { UnsentPost } from "./rules/draft.js";
-import { Alert, Button } from "./task.js";
+import { hasCode } from "../../../rules/errors.js";
+import { FileCard } from "../post/files.js";
+import type { Presenter } from "../presenter.js";
+import type { UnsentPost } from "../rules/draft.js";
+import { Alert, Button } from "../task.js";
 
 interface UnsentProps {
   readonly post: UnsentPost;

@@ -1,14 +1,14 @@
 /** The message field and the list both show a conversation's draft. This hook finds its `DraftStore`, and subscribes to it. */
 import { useSyncExternalStore } from "react";
-import type { Address } from "../../rules/types.js";
-import { addressesOf } from "../../conversations/rules/address.js";
-import type { Row } from "../../conversations/rules/types.js";
-import type { ConversationActions } from "../../conversations/types.js";
-import { useProvidedSession } from "../provider.js";
-import type { Session } from "../session.js";
+import type { Address } from "../../../rules/types.js";
+import { addressesOf } from "../../../conversations/rules/address.js";
+import type { Row } from "../../../conversations/rules/types.js";
+import type { ConversationActions } from "../../../conversations/types.js";
+import { useProvidedSession } from "../../provider.js";
+import type { Session } from "../../session.js";
 import { DraftStore } from "./draft_store.js";
-import type { Draft } from "./rules/draft.js";
-import type { Writing } from "./rules/notices.js";
+import type { Draft } from "../rules/draft.js";
+import type { Writing } from "../rules/notices.js";
 
 /** What a component needs to send a post through the draft. */
 export interface SenderProps {

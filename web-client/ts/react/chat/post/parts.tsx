@@ -3,13 +3,13 @@
  * *blocks*. All are in the document, but the browser lays out only those near the screen.
  */
 import { memo, type ReactNode } from "react";
-import { BLOCK_LENGTH, textBlocks } from "../../rules/content/blocks.js";
-import { LINKS_MAX } from "../../rules/content/links.js";
-import type { ShownPart } from "../../rules/content/text.js";
+import { BLOCK_LENGTH, textBlocks } from "../../../rules/content/blocks.js";
+import { LINKS_MAX } from "../../../rules/content/links.js";
+import type { ShownPart } from "../../../rules/content/text.js";
 import { DataPart } from "./cards.js";
 import { PostFile } from "./files.js";
 import { blocksWithLinks } from "./links.js";
-import type { Presenter } from "./presenter.js";
+import type { Presenter } from "../presenter.js";
 
 const PARTS_PER_BLOCK = 16;
 

@@ -1,6 +1,6 @@
 /** A browser opens a dropped file, unless the page takes it. This hook makes the whole chat a target, and hands the files to its message field. */
 import { type DOMAttributes, type DragEvent, type Ref, useRef, useState } from "react";
-import type { OfferedFile } from "./rules/attachments.js";
+import type { OfferedFile } from "../rules/attachments.js";
 
 export type Attach = (offered: readonly OfferedFile[]) => void;
 

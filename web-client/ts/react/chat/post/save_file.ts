@@ -1,6 +1,6 @@
 /** A file that is opened in a tab gets a random name, without its extension. So the chat saves it under its own. */
-import { UNKNOWN_TYPE } from "../../rules/content/file_label.js";
-import { safeFileName } from "../../rules/content/file_name.js";
+import { UNKNOWN_TYPE } from "../../../rules/content/file_label.js";
+import { safeFileName } from "../../../rules/content/file_name.js";
 
 /** Some browsers read a download's address only after the person has chosen a folder. */
 const DOWNLOAD_MS_MAX = 60_000;

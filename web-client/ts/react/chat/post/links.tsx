@@ -1,6 +1,6 @@
 /** Draws a text with its links. `linkedBlocks` decides what is a link. */
 import type { ReactNode } from "react";
-import { linkedBlocks, type TextRun } from "../../rules/content/links.js";
+import { linkedBlocks, type TextRun } from "../../../rules/content/links.js";
 
 /** A link has no direction of its own: that would draw the words around it in another order than the report does. */
 function drawRun({ text, isLink }: TextRun, index: number): ReactNode {

@@ -4,18 +4,18 @@
  * A card depends on other rows than its own. It gets them from a context, so a new reply renders no row again.
  */
 import { createContext, memo, type ReactNode, useContext, useMemo, useRef } from "react";
-import { describedExcerpt, describedQuotation, describedText, drawableData } from "../../rules/display/app_data.js";
-import type { Quotation } from "../../rules/display/types.js";
-import type { Content, JsonValue, Party } from "../../rules/types.js";
-import type { ConversationSnapshot, Row } from "../../conversations/rules/types.js";
-import { useEndpoint } from "../provider.js";
-import { useStableCallback } from "../use_stable_callback.js";
-import { Guarded, useGuarded, useGuardedText } from "./app_code.js";
-import type { DraftStore } from "./draft_store.js";
-import type { Presenter } from "./presenter.js";
-import { awaitsOwnReply, INPUT_DELAY_MS, isSameThread, takesReplies, type Thread, threadsOf } from "./rules/cards.js";
-import { type SenderProps, useDraftStore, useHasReplied } from "./use_draft.js";
-import { useHasLasted } from "./use_has_lasted.js";
+import { describedExcerpt, describedQuotation, describedText, drawableData } from "../../../rules/display/app_data.js";
+import type { Quotation } from "../../../rules/display/types.js";
+import type { Content, JsonValue, Party } from "../../../rules/types.js";
+import type { ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
+import { useEndpoint } from "../../provider.js";
+import { useStableCallback } from "../../use_stable_callback.js";
+import { Guarded, useGuarded, useGuardedText } from "../app_code.js";
+import type { DraftStore } from "../composer/draft_store.js";
+import type { Presenter } from "../presenter.js";
+import { awaitsOwnReply, INPUT_DELAY_MS, isSameThread, takesReplies, type Thread, threadsOf } from "../rules/cards.js";
+import { type SenderProps, useDraftStore, useHasReplied } from "../composer/use_draft.js";
+import { useHasLasted } from "../use_has_lasted.js";
 
 /** What {@link ChatProps.renderData} gets for one data part. */
 export interface DataCard {

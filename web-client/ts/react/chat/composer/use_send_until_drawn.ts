@@ -1,10 +1,10 @@
 /** A post gets its row a moment after it is stored. Its text leaves the draft when its send resolves, and must not vanish in between. */
 import { useRef } from "react";
-import { sleep } from "../../time/timer.js";
-import type { Row } from "../../conversations/rules/types.js";
-import type { ConversationActions } from "../../conversations/types.js";
-import { useLayoutEffect } from "../use_layout_effect.js";
-import { useStableCallback } from "../use_stable_callback.js";
+import { sleep } from "../../../time/timer.js";
+import type { Row } from "../../../conversations/rules/types.js";
+import type { ConversationActions } from "../../../conversations/types.js";
+import { useLayoutEffect } from "../../use_layout_effect.js";
+import { useStableCallback } from "../../use_stable_callback.js";
 
 /** No row comes if the view fails to read. */
 const WAIT_MS_MAX = 10_000;

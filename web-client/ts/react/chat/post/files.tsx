@@ -1,15 +1,15 @@
 /** Shows a file with its name and size, and the progress of its transfer. Only a picture can be downloaded before the person asks. */
 import { memo, type ReactNode, useState } from "react";
-import { bytesOf } from "../../rules/content/file_label.js";
-import { safeFileName } from "../../rules/content/file_name.js";
-import { checkPicture } from "../../rules/content/picture.js";
-import type { FilePart } from "../../rules/content/read.js";
-import { useEndpoint } from "../provider.js";
+import { bytesOf } from "../../../rules/content/file_label.js";
+import { safeFileName } from "../../../rules/content/file_name.js";
+import { checkPicture } from "../../../rules/content/picture.js";
+import type { FilePart } from "../../../rules/content/read.js";
+import { useEndpoint } from "../../provider.js";
 import { Picture } from "./picture.js";
-import { claimsPicture } from "./rules/pictures.js";
+import { claimsPicture } from "../rules/pictures.js";
 import { saveFile } from "./save_file.js";
-import type { Presenter } from "./presenter.js";
-import { Alert, Button, useTask } from "./task.js";
+import type { Presenter } from "../presenter.js";
+import { Alert, Button, useTask } from "../task.js";
 
 /** A report quotes a file's type, and its author can spell words in it. So the chat shows every type but these. */
 const COMMON_TYPE =

@@ -1,18 +1,18 @@
 /** One post of a chat: its author, all that it says, and the line below with its time and how far it is signed. */
 import { memo, type ReactNode, useEffect, useRef, useState } from "react";
-import type { AgentAddress, Party } from "../../rules/types.js";
-import type { Row } from "../../conversations/rules/types.js";
-import { Guarded } from "./app_code.js";
+import type { AgentAddress, Party } from "../../../rules/types.js";
+import type { Row } from "../../../conversations/rules/types.js";
+import { Guarded } from "../app_code.js";
 import { useDescribedText } from "./cards.js";
 import { Display } from "./display.js";
-import { Avatar, Names } from "./names.js";
+import { Avatar, Names } from "../names.js";
 import { OutcomeText } from "./outcome.js";
 import { labelOf } from "./post_label.js";
-import type { Presenter } from "./presenter.js";
-import type { OutcomeFacts } from "./rules/outcome.js";
-import { quorumOf, signersOf, timesOf } from "./rules/post.js";
-import { LINES } from "./rules/read_progress.js";
-import type { Scroller } from "./scroller.js";
+import type { Presenter } from "../presenter.js";
+import type { OutcomeFacts } from "../rules/outcome.js";
+import { quorumOf, signersOf, timesOf } from "../rules/post.js";
+import { LINES } from "../rules/read_progress.js";
+import type { Scroller } from "../timeline/scroller.js";
 
 /** A larger group gets a count in place of circles. */
 const CIRCLES_MAX = 6;

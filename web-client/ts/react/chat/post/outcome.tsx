@@ -1,11 +1,11 @@
 /** Draws what `rules/outcome.ts` says of a post, and tells the chat when a post is overdue. */
 import type { ReactNode } from "react";
-import type { Row, RowHeader } from "../../conversations/rules/types.js";
-import { useReadable } from "../provider.js";
-import type { Presenter } from "./presenter.js";
-import { type OutcomeFacts, outcomeOf, overdueInMs } from "./rules/outcome.js";
-import { timesOf } from "./rules/post.js";
-import { useHasLasted } from "./use_has_lasted.js";
+import type { Row, RowHeader } from "../../../conversations/rules/types.js";
+import { useReadable } from "../../provider.js";
+import type { Presenter } from "../presenter.js";
+import { type OutcomeFacts, outcomeOf, overdueInMs } from "../rules/outcome.js";
+import { timesOf } from "../rules/post.js";
+import { useHasLasted } from "../use_has_lasted.js";
 
 /** Whether a post is still uncertified after the usual time. Without this delay, a warning would flash at every post. */
 export function useIsOverdue(row: RowHeader | undefined): boolean {

@@ -1,8 +1,8 @@
 /** A quotation leads to its post, which may be on an older page. This hook loads pages until that post has a row, and scrolls to it. */
 import { useEffect, useRef } from "react";
-import type { ConversationSnapshot } from "../../conversations/rules/types.js";
-import type { ConversationActions } from "../../conversations/types.js";
-import { useStableCallback } from "../use_stable_callback.js";
+import type { ConversationSnapshot } from "../../../conversations/rules/types.js";
+import type { ConversationActions } from "../../../conversations/types.js";
+import { useStableCallback } from "../../use_stable_callback.js";
 import type { Scroller } from "./scroller.js";
 
 /** A view quotes only posts that it has read, which limits the pages. */

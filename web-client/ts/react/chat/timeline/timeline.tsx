@@ -1,14 +1,14 @@
 /** The scrolling part of a chat: its posts in their order, the button for older ones, and the lines at a gap and above what is new. */
 import { Fragment, type KeyboardEvent, type ReactNode, useMemo } from "react";
-import type { AgentAddress } from "../../rules/types.js";
-import { partyOfMember } from "../../conversations/rules/membership.js";
-import type { ConversationSnapshot, Row } from "../../conversations/rules/types.js";
-import type { ConversationActions } from "../../conversations/types.js";
-import { Guarded, useGuarded } from "./app_code.js";
-import { PostItem, type Signer } from "./post.js";
-import type { Presenter } from "./presenter.js";
-import { isProposed } from "./rules/outcome.js";
-import { Button } from "./task.js";
+import type { AgentAddress } from "../../../rules/types.js";
+import { partyOfMember } from "../../../conversations/rules/membership.js";
+import type { ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
+import type { ConversationActions } from "../../../conversations/types.js";
+import { Guarded, useGuarded } from "../app_code.js";
+import { PostItem, type Signer } from "../post/post.js";
+import type { Presenter } from "../presenter.js";
+import { isProposed } from "../rules/outcome.js";
+import { Button } from "../task.js";
 import { useGoTo } from "./use_go_to.js";
 import type { ReadProgressState } from "./use_read_progress.js";
 

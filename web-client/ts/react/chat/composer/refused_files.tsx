@@ -1,10 +1,10 @@
 /** Says which files have not joined the draft, and why. */
 import type { ReactNode } from "react";
-import { FILE_BYTES_MAX } from "../../rules/content/fields.js";
-import { safeFileName } from "../../rules/content/file_name.js";
-import type { Presenter } from "./presenter.js";
-import { ATTACHMENTS_MAX, type RefusalReason, type Refusals } from "./rules/attachments.js";
-import { Alert } from "./task.js";
+import { FILE_BYTES_MAX } from "../../../rules/content/fields.js";
+import { safeFileName } from "../../../rules/content/file_name.js";
+import type { Presenter } from "../presenter.js";
+import { ATTACHMENTS_MAX, type RefusalReason, type Refusals } from "../rules/attachments.js";
+import { Alert } from "../task.js";
 
 interface RefusedFilesProps {
   readonly refusals: Refusals;

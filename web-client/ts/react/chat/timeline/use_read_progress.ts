@@ -1,12 +1,12 @@
 /** Joins a chat's scrolling element to the rule of what its reader has seen: it observes the unread rows, and marks the seen ones as read. */
 import { useEffect, useMemo, useRef, useState } from "react";
-import type { ConversationSnapshot, Row } from "../../conversations/rules/types.js";
-import type { ConversationActions } from "../../conversations/types.js";
-import { useEndpoint } from "../provider.js";
-import { useLayoutEffect } from "../use_layout_effect.js";
-import { useStableCallback } from "../use_stable_callback.js";
-import type { ChatFacts } from "./rules/notices.js";
-import { ReadProgress, type Sighting } from "./rules/read_progress.js";
+import type { ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
+import type { ConversationActions } from "../../../conversations/types.js";
+import { useEndpoint } from "../../provider.js";
+import { useLayoutEffect } from "../../use_layout_effect.js";
+import { useStableCallback } from "../../use_stable_callback.js";
+import type { ChatFacts } from "../rules/notices.js";
+import { ReadProgress, type Sighting } from "../rules/read_progress.js";
 import { ScreenObserver } from "./screen_observer.js";
 import { Scroller } from "./scroller.js";
 

@@ -4,7 +4,7 @@
  *
  * It does its own scroll anchoring. Safari has none before version 27, and no browser anchors at the very top, where older posts are added.
  */
-import { INPUT_DELAY_MS } from "./rules/cards.js";
+import { INPUT_DELAY_MS } from "../rules/cards.js";
 
 /** A reader this close to the end follows new posts. */
 const END_PIXELS = 40;

@@ -1,10 +1,10 @@
 /** Whether a picture loads by itself depends on who sent it. This file reads the contacts, and tells the pictures of one conversation. */
 import { createContext, type ReactNode, useContext, useEffect, useMemo, useState } from "react";
-import type { ConversationSnapshot, Row } from "../../conversations/rules/types.js";
-import type { FilePart } from "../../rules/content/read.js";
-import type { Contact } from "../../rules/types.js";
-import { useEndpoint } from "../provider.js";
-import { autoDownloads, claimedPictures } from "./rules/pictures.js";
+import type { ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
+import type { FilePart } from "../../../rules/content/read.js";
+import type { Contact } from "../../../rules/types.js";
+import { useEndpoint } from "../../provider.js";
+import { autoDownloads, claimedPictures } from "../rules/pictures.js";
 
 const Files = /* @__PURE__ */ createContext<ReadonlySet<FilePart> | undefined>(undefined);
 

@@ -3,16 +3,16 @@
  * pixels. One that returns is read from the endpoint's cache of files.
  */
 import { type ReactNode, useEffect, useRef, useState } from "react";
-import type { Endpoint } from "../../endpoint/endpoint.js";
-import { drawPicture } from "../../evidence/draw_picture.js";
-import { safeFileName } from "../../rules/content/file_name.js";
-import type { PictureCheck } from "../../rules/content/picture.js";
-import type { FilePart } from "../../rules/content/read.js";
-import { Semaphore } from "../../rules/util/semaphore.js";
-import { useEndpoint } from "../provider.js";
+import type { Endpoint } from "../../../endpoint/endpoint.js";
+import { drawPicture } from "../../../evidence/draw_picture.js";
+import { safeFileName } from "../../../rules/content/file_name.js";
+import type { PictureCheck } from "../../../rules/content/picture.js";
+import type { FilePart } from "../../../rules/content/read.js";
+import { Semaphore } from "../../../rules/util/semaphore.js";
+import { useEndpoint } from "../../provider.js";
 import { useIsAutoDownload } from "./auto_downloads.js";
-import type { Presenter } from "./presenter.js";
-import { Button } from "./task.js";
+import type { Presenter } from "../presenter.js";
+import { Button } from "../task.js";
 
 /** An endpoint runs four transfers at once. Pictures leave two for those that the person has asked for. */
 const loads = /* @__PURE__ */ new Semaphore(2);
