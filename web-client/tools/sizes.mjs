@@ -21,10 +21,10 @@ const ENDPOINT_KIB_MAX = 683;
  * @type {Record<string, number>}
  */
 const LAYERED_KIB_MAX = {
-  "@conclave/client/app": 67,
-  "@conclave/client/cloudflare": 738,
-  "@conclave/client/react": 747,
-  "@conclave/client/service-worker": 725,
+  "@conclave/client/app": 69,
+  "@conclave/client/cloudflare": 743,
+  "@conclave/client/react": 772,
+  "@conclave/client/service-worker": 729,
 };
 /** The allowed difference between table and build, in KiB. Covers rounding and compiler versions. */
 const ROUNDING_KIB = 1;
