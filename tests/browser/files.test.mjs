@@ -225,8 +225,8 @@ describe("files", () => {
   });
 
   test("a picture is shrunk to its frame from all its pixels, so every third cannot show another one", async () => {
-    const buyer = await AgentWindow.open(await suite.browser.newContext(), suite.deployment.url, "buyer");
-    const { page } = buyer;
+    const payer = await AgentWindow.open(await suite.browser.newContext(), suite.deployment.url, "payer");
+    const { page } = payer;
     const forger = await program("forger");
     // Black, but for the lines that a browser would keep.
     const url = await page.evaluate(() => {
@@ -234,8 +234,8 @@ describe("files", () => {
       for (let top = -1; top < 714; top += 3) canvas.getContext("2d").fillRect(0, top, 714, 2);
       return canvas.toDataURL();
     });
-    await forger.send("agent:buyer", [await forger.attach(new File([await (await fetch(url)).blob()], "a.png"))]);
-    await buyer.join(forger.address);
+    await forger.send("agent:payer", [await forger.attach(new File([await (await fetch(url)).blob()], "a.png"))]);
+    await payer.join(forger.address);
     await page.getByRole("button", { name: "Accept" }).click();
     assert.deepEqual(await drawnOn(page, 1), ["238x238 0,0,0,1"]);
   });
