@@ -4,6 +4,7 @@
  */
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import { ConclaveError, invalidOptions } from "../rules/errors.js";
+import { isDate } from "../rules/util/kinds.js";
 import type { LogFields } from "../rules/log/line.js";
 import { backoffMs, HOUR_MS } from "../rules/util/time.js";
 
@@ -44,7 +45,7 @@ export class Timers {
 
   /** @throws `invalid-options` and `resource-exhausted` */
   set(name: string, at: number | Date): void {
-    const dueAt = at instanceof Date ? at.getTime() : at;
+    const dueAt = isDate(at) ? at.getTime() : at;
     if (typeof name !== "string" || name === "" || name.length > NAME_LENGTH_MAX)
       throw invalidOptions(`a timer's name has 1 to ${NAME_LENGTH_MAX} characters`);
     if (!Number.isFinite(dueAt)) throw invalidOptions("a timer's time is a `Date`, or milliseconds since the epoch");

@@ -25,6 +25,8 @@ export const isError = (value: unknown): value is Error => /Error$|^DOMException
 /** Not a type guard: to TypeScript, any object is a module. */
 export const isModule = (value: unknown): boolean => tagOf(value) === "WebAssembly.Module";
 
+export const isDate = (value: unknown): value is Date => tagOf(value) === "Date";
+
 export const isPromise = (value: unknown): value is PromiseLike<unknown> => hasMethod(value, "then");
 
 /** By its shape, because frameworks bring their own class. */

@@ -2,12 +2,13 @@
  * An app's callbacks get what strangers wrote, and its words come from a table that can lack an entry. If either threw during a render,
  * React would remove the whole app, at every visit. So the chat runs all such code through `callApp`. Does no I/O.
  */
+import { isError } from "../../../rules/util/kinds.js";
 
 /** Is told each time that a value of the app is not used. `value` names it, as in `words.party`. */
 export type OnInvalid = (value: string, reason: string) => void;
 
 /** An error's message may quote a post, so this gives only its name. */
-export const reasonOf = (error: unknown): string => `it threw ${error instanceof Error ? error.name : typeof error}`;
+export const reasonOf = (error: unknown): string => `it threw ${isError(error) ? error.name : typeof error}`;
 
 /** Returns `undefined` if `run` throws. */
 export function callApp<Result>(
