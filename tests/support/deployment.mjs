@@ -16,6 +16,7 @@ import { SOON_MS, until } from "./until.mjs";
  * @property {number} [port] 0 picks a free port.
  * @property {Record<string, string | number | boolean>} [variables] The Worker's variables.
  * @property {boolean} [testBuild] Enables the Worker's test-only features.
+ * @property {string} [worker] The folder of another build of the Worker.
  * @property {boolean} [direct] Omits the gateway, to measure the Worker alone.
  * @property {string} [trustedProxies] The addresses whose `X-Forwarded-For` the gateway believes.
  * @property {number} [tripMs] Puts a link with this round trip in front: `url` is then the link's.
@@ -81,11 +82,12 @@ export class Deployment {
     port = 0,
     variables = {},
     testBuild = false,
+    worker = testBuild ? "target/worker-test" : "target/worker",
     direct = false,
     trustedProxies,
     tripMs,
   } = {}) {
-    const flags = ["--port", String(port), "--worker", testBuild ? "target/worker-test" : "target/worker"];
+    const flags = ["--port", String(port), "--worker", worker];
     // The local server turns files on, and a deployment does not.
     for (const [name, value] of Object.entries({
       CONCLAVE_FILES_ENABLED: false,
@@ -95,7 +97,7 @@ export class Deployment {
       flags.push("--var", `${name}=${value}`);
     if (state) flags.push("--state", state);
     if (!direct) flags.push("--gateway", GATEWAY);
-    const deployment = new Deployment(flags, { CONCLAVE_GATEWAY_TRUSTED_PROXIES: trustedProxies });
+    const deployment = new this(flags, { CONCLAVE_GATEWAY_TRUSTED_PROXIES: trustedProxies });
     await deployment.#waitUntilReady();
     if (tripMs) {
       deployment.#link = Object.assign(await Relay.start(deployment.url), { tripMs });

@@ -1,0 +1,78 @@
+// The entry module of a `CountedDeployment`. It wraps the built Worker, counts what each object does, and serves the counts at `/counts`.
+// Local workerd runs the Worker and all objects in one isolate. So the counts outlive an object's sleep, and reading them wakes no object.
+
+import * as built from "./built.js";
+
+/** For each object's name, the counts that are not 0. */
+const counts = {};
+
+function countSql(storage, add) {
+  const exec = storage.sql.exec.bind(storage.sql);
+  storage.sql.exec = (...statement) => {
+    const cursor = exec(...statement);
+    add("statements");
+    // By then the caller has read the rows.
+    queueMicrotask(() => {
+      add("rowsRead", cursor.rowsRead);
+      add("rowsWritten", cursor.rowsWritten);
+    });
+    return cursor;
+  };
+  const transaction = storage.transactionSync.bind(storage);
+  storage.transactionSync = (body) => {
+    add("transactions");
+    return transaction(body);
+  };
+}
+
+/** The name of each object, by its id. The runtime provides the name only when the object is called by name. */
+const names = {};
+
+function counted(Base) {
+  return class extends Base {
+    #add;
+
+    constructor(ctx, env) {
+      const name = (names[ctx.id] ??= ctx.id.name);
+      const own = (counts[name] ??= {});
+      const add = (what, amount = 1) => (own[what] = (own[what] ?? 0) + amount);
+      countSql(ctx.storage, add);
+      super(ctx, env);
+      this.#add = add;
+    }
+
+    call(method, body) {
+      this.#add("calls");
+      return super.call(method, body);
+    }
+
+    fetch(request) {
+      this.#add("connections");
+      return super.fetch(request);
+    }
+
+    webSocketMessage(webSocket, message) {
+      this.#add("messages");
+      return super.webSocketMessage(webSocket, message);
+    }
+
+    webSocketClose(webSocket) {
+      this.#add("closes");
+      return super.webSocketClose(webSocket);
+    }
+
+    alarm(attempt) {
+      this.#add("alarms");
+      return super.alarm(attempt);
+    }
+  };
+}
+
+export const ConclaveSequencer = counted(built.ConclaveSequencer);
+export const ConclaveShard = counted(built.ConclaveShard);
+export const ConclaveRegistry = counted(built.ConclaveRegistry);
+
+export default {
+  fetch: (request, env, ctx) =>
+    new URL(request.url).pathname === "/counts" ? Response.json(counts) : built.default.fetch(request, env, ctx),
+};
