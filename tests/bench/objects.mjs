@@ -3,15 +3,15 @@
 
 import { fork } from "node:child_process";
 import { once } from "node:events";
-import { check, chosenParts } from "./support/figures.mjs";
+import { checkCount, chosenParts } from "./support/figures.mjs";
 
-/** Each part has its own process. One that fails counts as a missed goal, so that the others' figures are kept. */
+/** Each part has its own process. One that fails breaks a guard, so that the others' figures are kept. */
 async function run(part) {
   const [status] = await once(
     fork(new URL("objects/part.mjs", import.meta.url), [part, ...process.argv.slice(2)]),
     "exit",
   );
-  check(`the part \`${part}\` has failed`, Number(status !== 0), "failures", 0);
+  checkCount(`the part \`${part}\` has failed`, Number(status !== 0), "errors", { goal: 0 });
 }
 
 for (const part of chosenParts(["wakes", "crowd", "absence", "flood", "memory", "depth", "capacity"])) await run(part);

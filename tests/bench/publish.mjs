@@ -56,14 +56,13 @@ try {
   };
   const on = (next) => ({ ...addressOf(deployment), next, expect: requests.expectSuccess });
   // The busiest row comes first, because it warms up the code fastest.
-  for (const [inFlight, goal, guard] of [
-    [64, 1.1, 0.65],
-    [1, 0.65, 0.38],
+  for (const [inFlight, goal] of [
+    [64, 1.1],
+    [1, 0.65],
   ]) {
     await compare(`publishes of one envelope, ${inFlight} at a time`, {
       measure: MEASURES.requests,
       goal,
-      guard,
       baseline: { ...bare("one", "store", row), inFlight },
       conclave: { ...on(messages()), inFlight },
     });

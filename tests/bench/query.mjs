@@ -61,7 +61,6 @@ try {
   await compare("reading pages of 1,000 envelopes", {
     measure: MEASURES.bytes,
     goal: 0.8,
-    guard: 0.43,
     ...sides(page(one, PAGE), PAGE, IN_FLIGHT),
   });
   const many = requests.groups(TOPICS);
@@ -69,7 +68,6 @@ try {
   await compare(`reading one envelope with a query of ${TOPICS} topics`, {
     measure: MEASURES.latency,
     goal: 2.5,
-    guard: 2.9,
     ...sides(page(many, 1), 1, 1),
   });
 } finally {

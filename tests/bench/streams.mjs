@@ -6,7 +6,7 @@ import * as envelopes from "../support/envelopes.mjs";
 import { chooseSeed, seededRandom } from "../support/random.mjs";
 import { frame, request } from "../support/raw.mjs";
 import { encode } from "../support/wire.mjs";
-import { TURNS, TURN_MS, WARM_UP_MS, repeatNearGoal, report, reportValue } from "./support/figures.mjs";
+import { TURNS, TURN_MS, WARM_UP_MS, repeatNearGoal, report, reportCount } from "./support/figures.mjs";
 import { startBaseline } from "./support/baseline.mjs";
 import { Connection } from "./support/http.mjs";
 import { Listener } from "./support/listener.mjs";
@@ -145,8 +145,8 @@ async function compare(what, scenes, figures) {
   }
 }
 
-const latency = (of, limits) => ({ of, ...limits, isMoreBetter: false, unit: `ms, ${of}`, digits: 2 });
-const deliveries = (limits) => ({ of: "perSecond", ...limits, isMoreBetter: true, unit: "deliveries/s", digits: 0 });
+const latency = (of, goal) => ({ of, goal, isMoreBetter: false, unit: `ms, ${of}`, digits: 2 });
+const DELIVERIES = { of: "perSecond", isMoreBetter: true, unit: "deliveries/s", digits: 0 };
 
 async function deliver(baseline) {
   const deployment = await Deployment.start({ shards: 1, variables, direct: true });
@@ -155,14 +155,9 @@ async function deliver(baseline) {
       await baselineScene(baseline, `fan-${crypto.randomUUID()}`, count),
       await conclaveScene(deployment, [envelopes.groupId()], count),
     ];
+    await repeatNearGoal(async () => compare("delivery to one stream", await scenes(1), [latency("p50", 1.5)]));
     await repeatNearGoal(async () =>
-      compare("delivery to one stream", await scenes(1), [latency("p50", { goal: 1.5, guard: 2.4 })]),
-    );
-    await repeatNearGoal(async () =>
-      compare("delivery to 1,000 streams", await scenes(FAN_OUT), [
-        deliveries({ guard: 0.23 }),
-        latency("p99", { goal: 2, guard: 4.4 }),
-      ]),
+      compare("delivery to 1,000 streams", await scenes(FAN_OUT), [DELIVERIES, latency("p99", 2)]),
     );
   } finally {
     await deployment.stop();
@@ -200,7 +195,7 @@ async function idle() {
     }
     // Subtract the request that reads the counter.
     const asked = (await activity()) - 1;
-    reportValue(`events that wake a shard with ${IDLE_STREAMS} idle streams, in an hour`, asked, "events", 0);
+    reportCount(`events that wake a shard with ${IDLE_STREAMS} idle streams, in an hour`, asked, "events", { goal: 0 });
   } finally {
     await deployment.stop();
   }

@@ -89,8 +89,8 @@ async function repeat(run) {
   return runs;
 }
 
-/** Reports the median of the runs of `slowly`. `limits` has the `goal`, and maybe a `guard`. `msOf` takes the milliseconds from a result. */
-function reportTrips(what, limits, runs, msOf = (ms) => ms) {
+/** Reports the median of the runs of `slowly`. `msOf` takes the milliseconds from a result. */
+function reportTrips(what, goal, runs, msOf = (ms) => ms) {
   const { result, startMs, events } = runs.toSorted((a, b) => msOf(a.result) - msOf(b.result))[
     Math.floor(runs.length / 2)
   ];
@@ -108,7 +108,7 @@ function reportTrips(what, limits, runs, msOf = (ms) => ms) {
     baseline: TRIP_MS,
     conclave: msOf(result),
     ratio: msOf(result) / TRIP_MS,
-    ...limits,
+    goal,
     isMoreBetter: false,
     unit: "ms",
     digits: 0,
@@ -131,20 +131,18 @@ async function postAfterQuietMinutes({ page, post }) {
   return slowly(post);
 }
 
-function measureTrips(what, limits, run) {
-  return repeatNearGoal(async () => reportTrips(what, limits, await repeat(run)));
+function measureTrips(what, goal, run) {
+  return repeatNearGoal(async () => reportTrips(what, goal, await repeat(run)));
 }
 
-async function laterPosts(size, guards = {}) {
+async function laterPosts(size) {
   const app = await openApp(size);
   await app.post();
   for (const name of app.names.slice(1)) await app.accept(name);
   // WebAssembly starts unoptimised.
   await repeat(app.post);
-  await measureTrips(`a post, ${size} members`, { goal: 3.5, guard: guards.post }, () => slowly(app.post));
-  await measureTrips(`a post after five quiet minutes, ${size} members`, { goal: 4, guard: guards.afterQuiet }, () =>
-    postAfterQuietMinutes(app),
-  );
+  await measureTrips(`a post, ${size} members`, 3.5, () => slowly(app.post));
+  await measureTrips(`a post after five quiet minutes, ${size} members`, 4, () => postAfterQuietMinutes(app));
   await app.page.close();
 }
 
@@ -190,26 +188,17 @@ try {
   [relay, site, browser] = [await Relay.start(deployment.url), await serveApp(), await launchOrdinary()];
   await laterPosts(2);
   await laterPosts(4);
-  await laterPosts(10, { post: 5.4, afterQuiet: 6.2 });
-  await measureTrips("the first post, 2 members", { goal: 5 }, () => firstPost(2, 0));
-  await measureTrips("the first post, 4 members, if the author can compute the topic", { goal: 6 }, () =>
-    firstPost(4, 0),
-  );
-  await measureTrips("the first post, 4 members, if the author must ask for the topic", { goal: 6, guard: 7.9 }, () =>
-    firstPost(4, 3),
-  );
+  await laterPosts(10);
+  await measureTrips("the first post, 2 members", 5, () => firstPost(2, 0));
+  await measureTrips("the first post, 4 members, if the author can compute the topic", 6, () => firstPost(4, 0));
+  await measureTrips("the first post, 4 members, if the author must ask for the topic", 6, () => firstPost(4, 3));
   const neighbour = await openApp(1, deployment.url);
   // No client can avoid the trips of TCP and TLS on a first visit.
   relay.connectionTrips = 0;
   await repeatNearGoal(async () => {
     const runs = await repeat(() => opening(neighbour));
-    reportTrips("opening a new agent", { goal: 1.5, guard: 2.5 }, runs, ({ openMs }) => openMs);
-    reportTrips(
-      "opening a new agent and receiving an invitation",
-      { goal: 2.5, guard: 3.7 },
-      runs,
-      ({ reachedMs }) => reachedMs,
-    );
+    reportTrips("opening a new agent", 1.5, runs, ({ openMs }) => openMs);
+    reportTrips("opening a new agent and receiving an invitation", 2.5, runs, ({ reachedMs }) => reachedMs);
   });
 } finally {
   await browser?.close();

@@ -293,8 +293,9 @@ pub(crate) enum Family {
     cargo xtask bench publish query          only these two\n  \
     cargo xtask bench publish --quick        a shorter run, printed only\n  \
     cargo xtask bench --against HEAD~3       this client and an earlier one, in Chromium\n\n\
-    Each result is a ratio to a baseline; the two are measured alternately.\n\
-    Fails when every run breaks a guard, or misses a goal that has no guard.")]
+    A time is compared with a baseline, in turns. It may miss its goal on a slow machine, so only counts have guards.\n\
+    Fails only if a count breaks its guard, or if --against shows a slowdown.\n\
+    With CONCLAVE_BENCH_PARTS, the results are only printed.")]
 pub(crate) struct BenchArguments {
     /// The families to measure. The default is all of them.
     #[arg(value_enum)]

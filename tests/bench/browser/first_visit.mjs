@@ -85,5 +85,7 @@ async function countTrips(machine, browser, build) {
 export async function visit(machine) {
   await using browser = await ReadersBrowser.launch(machine.url, { builds: BUILDS });
   const turns = await inTurns(TURNS, BUILDS, (build) => countTrips(machine, browser, build));
-  reportBuilds("a first visit, until its first post is at the other member", turns, (trips) => trips, "trips", 9);
+  reportBuilds("a first visit, until its first post is at the other member", turns, (trips) => trips, "trips", {
+    goal: 9,
+  });
 }

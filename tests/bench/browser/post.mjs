@@ -6,12 +6,13 @@ import { until } from "../../support/until.mjs";
 import { loginOf } from "../../support/users.mjs";
 import { BUILDS, inTurns, isComparison, reportBuilds } from "../support/builds.mjs";
 import { isQuick, reportTurns } from "../support/figures.mjs";
+import { COMPARED_TURNS } from "../support/limits.mjs";
 import { itemised, KINDS } from "./call_counts.mjs";
 import { Peers, textOf } from "./peers.mjs";
 import { ReadersBrowser } from "./readers_browser.mjs";
 import { CONVERSATIONS } from "./start.mjs";
 
-const TURNS = isQuick ? 1 : 4;
+const TURNS = isQuick ? 1 : COMPARED_TURNS;
 const POSTS = isQuick ? 10 : 15;
 /** These fill the view's first page. Also, WebAssembly starts unoptimised. */
 const WARM_UP_POSTS = isQuick ? 10 : 60;

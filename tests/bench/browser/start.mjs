@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { POST_TEXT } from "../../support/long_history.mjs";
 import { BUILDS, inTurns, reportBuilds } from "../support/builds.mjs";
 import { isQuick, reportTurns, reportValue } from "../support/figures.mjs";
+import { COMPARED_TURNS } from "../support/limits.mjs";
 import { median } from "../support/load.mjs";
 import { ReadersBrowser } from "./readers_browser.mjs";
 
@@ -11,7 +12,7 @@ export const CONVERSATIONS = Number(process.env.CONCLAVE_BENCH_CONVERSATIONS ?? 
 const FEW_POSTS = 100;
 const POSTS = isQuick ? 2_000 : 10_000;
 const LARGE_POSTS = isQuick ? 5_000 : 100_000;
-const TURNS = isQuick ? 1 : 5;
+const TURNS = isQuick ? 1 : COMPARED_TURNS;
 const LARGE_TURNS = isQuick ? 1 : 3;
 
 /** The most lines in a list's first snapshot, and the most rows in a view's. */

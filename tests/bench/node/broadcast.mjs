@@ -1,6 +1,6 @@
 // An author's CPU time for one post to many contacts at once. The contacts share one process, so they answer slowly.
 
-import { check, isQuick, reportTurns } from "../support/figures.mjs";
+import { checkValue, isQuick, reportTurns } from "../support/figures.mjs";
 import { Agents, cpuMsOf, newNames } from "./agents.mjs";
 
 const CONTACTS = isQuick ? 40 : 200;
@@ -26,5 +26,6 @@ export async function broadcast(machine) {
     "ms of CPU",
     1.2,
   );
-  check("sends to many contacts that end with `delivery-pending`", pending, "sends", 0);
+  // A send ends like this at a deadline, so the number depends on the machine and has no guard.
+  checkValue("sends to many contacts that end with `delivery-pending`", pending, "sends", 0);
 }

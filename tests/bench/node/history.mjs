@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { launch } from "../../support/browser.mjs";
 import { writeLongHistory } from "../../support/long_history.mjs";
-import { check, isQuick, repeatNearGoal, reportTurns, reportValue } from "../support/figures.mjs";
+import { checkCount, isQuick, repeatNearGoal, reportTurns, reportValue } from "../support/figures.mjs";
 import { median } from "../support/load.mjs";
 import { newNames } from "./agents.mjs";
 import { checkMs } from "./baseline.mjs";
@@ -71,7 +71,8 @@ export async function history(machine) {
     reportValue(what, median(turns.map(({ ordinary }) => ordinary.seconds)), "s");
     const cpu = turns.map(({ signatureMs, empty, full }) => [signatureMs, (full.cpuMs - empty.cpuMs) / POSTS]);
     reportTurns("a start with `verifyAll`: each stored post (baseline: one signature check)", cpu, "ms of CPU", 3);
-    const memory = turns.map(({ empty, ordinary, full }) => Math.max(ordinary.mib, full.mib) / empty.mib);
-    check(`peak memory of ${what} (baseline: a start with none)`, median(memory), "times", 1.5);
+    const peakMib = median(turns.map(({ ordinary, full }) => Math.max(ordinary.mib, full.mib)));
+    const baseline = median(turns.map(({ empty }) => empty.mib));
+    checkCount(`peak memory of ${what} (baseline: a start with none)`, peakMib, "MiB", { baseline, goal: 1.5 });
   });
 }

@@ -2,16 +2,16 @@
 
 import fs from "node:fs";
 import { Relay } from "../../support/relay.mjs";
-import { reportValue } from "../support/figures.mjs";
+import { reportCount } from "../support/figures.mjs";
 import { Agents, Conversation, newNames } from "./agents.mjs";
 
 export async function sizes(machine) {
   const relay = await Relay.start(machine.url);
   try {
     // A store's file grows in steps, so its growth needs many posts.
-    for (const [members, count, receivedGoal, storedGoal] of [
-      [2, 200, 8, 1],
-      [4, 200, 16, 2],
+    for (const [members, count, receivedGoal, storedLimits] of [
+      [2, 200, 8, { goal: 1, guard: 1.25 }],
+      [4, 200, 16, { goal: 2 }],
       [10, 3, 55],
       [32, 1, 400],
     ]) {
@@ -33,15 +33,12 @@ export async function sizes(machine) {
       await conversation.post(count);
       await relay.idle();
       const bytes = relay.events.reduce((sum, { what, bytes }) => sum + (what === "receives" ? bytes : 0), 0);
-      reportValue(
-        `a member's download for a post, ${members} members`,
-        bytes / members / count / 1_024,
-        "KiB",
-        receivedGoal,
-      );
-      if (storedGoal !== undefined) {
+      reportCount(`a member's download for a post, ${members} members`, bytes / members / count / 1_024, "KiB", {
+        goal: receivedGoal,
+      });
+      if (storedLimits !== undefined) {
         const growth = ((await storedKib()) - storedBefore) / count;
-        reportValue(`a member's storage for a post, ${members} members`, growth, "KiB", storedGoal);
+        reportCount(`a member's storage for a post, ${members} members`, growth, "KiB", storedLimits);
       }
       await agents.stop();
     }

@@ -1,7 +1,7 @@
 // Fills the conversations of devices that are away, and then measures their return.
 
 import { conversation } from "../../../target/client-package/dist/app.js";
-import { check, repeatNearGoal, reportTurns } from "../support/figures.mjs";
+import { checkCount, repeatNearGoal, reportTurns } from "../support/figures.mjs";
 import { eventually, repeat } from "./stage.mjs";
 
 const DAY_MS = 86_400_000;
@@ -27,7 +27,7 @@ export async function measure(stage, scaled) {
   const { alarm, sweptAt } = await stage.objects.call("assistant", "stored");
   // The posts follow each other without a pause, so they need one opening. The next one is that of the daily sweep.
   const extra = openings - 1 + Number(alarm < sweptAt + DAY_MS);
-  check("extra wakes, past or scheduled, for posts to three devices that are away", extra, "wakes", 0);
+  checkCount("extra wakes, past or scheduled, for posts to three devices that are away", extra, "wakes", { goal: 0 });
 
   await repeatNearGoal(async (run) => {
     const times = [await timeReturn(stage, brieflyAway[run]), await timeReturn(stage, longAway[run])];

@@ -1,6 +1,6 @@
 // Measures how much of an object's storage posts take for ever, and what each device adds.
 
-import { reportValue } from "../support/figures.mjs";
+import { reportCount } from "../support/figures.mjs";
 import { repeat } from "./stage.mjs";
 
 const USERS = 10;
@@ -27,6 +27,6 @@ export async function measure(stage, scaled) {
   await growth(devices.slice(0, 1), 1);
   const first = await growth(devices.slice(1), 1);
   const one = await growth(devices, rounds);
-  reportValue("storage for four posts", one, "KB", KB_MAX);
-  reportValue("extra storage for a new device", first - one, "KB");
+  reportCount("storage for four posts", one, "KB", { goal: KB_MAX });
+  reportCount("extra storage for a new device", first - one, "KB");
 }

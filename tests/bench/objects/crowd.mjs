@@ -2,7 +2,7 @@
 
 import { temporaryFolder } from "../../support/deployment.mjs";
 import { operate } from "../../support/operator.mjs";
-import { check, repeatNearGoal, reportTurns, reportValue } from "../support/figures.mjs";
+import { checkCount, checkValue, repeatNearGoal, reportCount, reportTurns, reportValue } from "../support/figures.mjs";
 import { counted, eventually, postsWith } from "./stage.mjs";
 
 const AT_ONCE = 8;
@@ -15,10 +15,10 @@ const SLOWDOWN_MAX = 1.25;
 
 /** The costs other than CPU time. */
 const CHECKS = [
-  ["wasm memory", "wasmMiB"],
-  ["rows read", "rowsRead"],
-  ["rows written", "rowsWritten"],
-  ["publishes", "publishes"],
+  ["wasm memory", "wasmMiB", "MiB"],
+  ["rows read", "rowsRead", "rows"],
+  ["rows written", "rowsWritten", "rows"],
+  ["publishes", "publishes", "calls"],
 ];
 
 /** Calls `work` with the numbers from `first` to below `end`, a few at once. */
@@ -57,8 +57,8 @@ export async function measure(stage, scaled) {
   const last = await stage.cost("assistant", () => talk(total - batch, total));
   const after = `after ${counted(total)} turns`;
   reportTurns(`slowdown ${after}`, [[first.cpuMs, last.cpuMs]], "ms of CPU", SLOWDOWN_MAX);
-  for (const [name, field] of CHECKS)
-    check(`growth of ${name} ${after}`, last[field] / first[field], "times", SLOWDOWN_MAX);
+  for (const [name, field, unit] of CHECKS)
+    checkCount(`growth of ${name} ${after}`, last[field], unit, { baseline: first[field], goal: SLOWDOWN_MAX });
 
   const present = devices.filter((_, user) => !isAway(user));
   let certified = 0;
@@ -72,8 +72,8 @@ export async function measure(stage, scaled) {
   await repeatNearGoal(async () => {
     const sweep = await maintain(false);
     const scrub = await maintain(true);
-    check("publishes while old records are verified", scrub.publishes, "calls", 0);
-    check("the longest event while old records are verified", scrub.eventMs, "ms of CPU", 30_000);
+    checkCount("publishes while old records are verified", scrub.publishes, "calls", { goal: 0 });
+    checkValue("the longest event while old records are verified", scrub.eventMs, "ms of CPU", 30_000);
     // The opening and the sweep are in both.
     const dailyMs = ((scrub.cpuMs - sweep.cpuMs) * LARGE) / certified / 7;
     reportValue(`verifying old records, scaled to ${counted(LARGE)} posts`, dailyMs / 1_000, "s of CPU a day", 40);
@@ -83,11 +83,11 @@ export async function measure(stage, scaled) {
   await operate(deployment.url, "backup", backup.path);
   await operate(deployment.url, "restore", backup.path).finally(backup.remove);
   const away = users - present.length;
-  reportValue(
+  reportCount(
     `publishes after the backend is restored from a backup, with ${away} users away`,
     (await maintain()).publishes,
     "calls",
-    away,
+    { goal: away, guard: 25 * away },
   );
-  check("publishes in the second wake after a restore", (await maintain()).publishes, "calls", 0);
+  checkCount("publishes in the second wake after a restore", (await maintain()).publishes, "calls", { goal: 0 });
 }

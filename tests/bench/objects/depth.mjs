@@ -1,6 +1,6 @@
 // Measures the longest chain of invocations while two agents in the Worker of their backend answer each other.
 
-import { reportValue } from "../support/figures.mjs";
+import { reportCount } from "../support/figures.mjs";
 import { eventually } from "./stage.mjs";
 
 export async function measure({ objects }, scaled) {
@@ -14,5 +14,7 @@ export async function measure({ objects }, scaled) {
   await objects.call("ping", "say", "agent:pong", String(messages));
   await eventually("the last message", async () => (await objects.call("ping", "log")).handled.includes("1"));
   const { depth } = await objects.limits.take();
-  reportValue(`nested Worker invocations while two agents exchange ${messages} messages`, depth, "invocations", 8);
+  reportCount(`nested Worker invocations while two agents exchange ${messages} messages`, depth, "invocations", {
+    goal: 8,
+  });
 }

@@ -1,6 +1,6 @@
 // Measures how much later one user's message is handled while another user floods the agent.
 
-import { check, reportValue } from "../support/figures.mjs";
+import { checkCount, reportCount, reportValue } from "../support/figures.mjs";
 import { eventually, MIB } from "./stage.mjs";
 
 /** What the Worker's handler takes for the text `slow`. */
@@ -24,13 +24,10 @@ const FLOODS = {
 
 /** Reports the isolate's memory since the last `limits.take`. Its samples can miss a short peak, so this also checks the peak of wasm memory. */
 export async function reportMemory(objects, situation) {
-  reportValue(`memory ${situation}`, (await objects.limits.take()).memoryBytes / MIB, "MiB", MIB_MAX);
-  check(
-    `the most wasm memory so far, ${situation}`,
-    (await objects.call("assistant", "wasmPeak")) / MIB,
-    "MiB",
-    MIB_MAX,
-  );
+  reportCount(`memory ${situation}`, (await objects.limits.take()).memoryBytes / MIB, "MiB", { goal: MIB_MAX });
+  checkCount(`the most wasm memory so far, ${situation}`, (await objects.call("assistant", "wasmPeak")) / MIB, "MiB", {
+    goal: MIB_MAX,
+  });
 }
 
 export async function measure(stage) {

@@ -7,7 +7,7 @@ import { OPERATOR } from "../../support/operator.mjs";
 import { until } from "../../support/until.mjs";
 import { loginOf, PROGRAM_KEY, WITH_USERS } from "../../support/users.mjs";
 import { cpuMs } from "../support/cpu.mjs";
-import { reportValue } from "../support/figures.mjs";
+import { reportCount } from "../support/figures.mjs";
 import { RAISED_LIMITS } from "../support/load.mjs";
 
 export const MIB = 2 ** 20;
@@ -98,7 +98,7 @@ export class Stage {
     const errors = log.errors.slice(before.errors.length);
     if (errors.length > 0) {
       console.error(`${agent} has failed: ${errors.slice(0, 3).join("; ")}`);
-      reportValue(`errors of the agent \`${agent}\` during a measurement`, errors.length, "errors", 0);
+      reportCount(`errors of the agent \`${agent}\` during a measurement`, errors.length, "errors", { goal: 0 });
     }
     return {
       cpuMs: spentMs,

@@ -1,6 +1,6 @@
 // Compares the wakes of a new agent with those of a large one. The large one has three real users, and copies of two as ballast.
 
-import { check, reportTurns, reportValue } from "../support/figures.mjs";
+import { checkCount, reportCount, reportTurns, reportValue } from "../support/figures.mjs";
 import { Ballast } from "./ballast.mjs";
 import { counted, eventually, postsWith, repeat } from "./stage.mjs";
 
@@ -11,10 +11,10 @@ const LONG = Number(process.env.CONCLAVE_BENCH_LONG ?? 800);
 
 /** What else a wake of the large agent costs, and the goal for its ratio to a new agent's. */
 const CHECKS = [
-  ["wasm memory", "wasmMiB", 2],
-  ["rows read", "rowsRead", 2],
-  ["rows written", "rowsWritten", 2],
-  ["publishes", "publishes", 1],
+  ["wasm memory", "wasmMiB", "MiB", 2],
+  ["rows read", "rowsRead", "rows", 2],
+  ["rows written", "rowsWritten", "rows", 2],
+  ["publishes", "publishes", "calls", 1],
 ];
 
 export async function measure(stage, scaled) {
@@ -65,12 +65,14 @@ export async function measure(stage, scaled) {
     await stage.asleep("large", openings);
     await visit(() => certified(4));
   });
-  check("wakes for four posts whose device connects three times", whole.openings, "wakes", 4);
-  reportValue("rows written for four posts whose device connects three times", whole.rowsWritten, "rows", 150);
+  checkCount("wakes for four posts whose device connects three times", whole.openings, "wakes", { goal: 4 });
+  reportCount("rows written for four posts whose device connects three times", whole.rowsWritten, "rows", {
+    goal: 150,
+  });
 
   active = await stage.device(names[1]);
   const quick = await stage.cost("large", () => repeat(2, () => stage.exchange("large", active)));
-  reportValue("rows written for four posts in one wake", quick.rowsWritten, "rows", 150);
+  reportCount("rows written for four posts in one wake", quick.rowsWritten, "rows", { goal: 150 });
 
   const cases = [
     ["new", first],
@@ -87,24 +89,25 @@ export async function measure(stage, scaled) {
   const size = `${counted(users)} users and ${counted(users * POSTS_EACH)} posts`;
   const wake = `a wake for one exchange, with ${size} (baseline: a new agent's)`;
   reportTurns(wake, [[young.cpuMs, large.cpuMs]], "ms of CPU", 2);
-  for (const [name, field, goal] of CHECKS) check(`${name} of ${wake}`, large[field] / young[field], "times", goal);
+  for (const [name, field, unit, goal] of CHECKS)
+    checkCount(`${name} of ${wake}`, large[field], unit, { baseline: young[field], goal });
   const history = `a wake for a user with ${counted(longCount)} earlier posts`;
   reportValue(`extra work in ${history}`, longest.cpuMs - large.cpuMs, "ms of CPU", 150);
-  check(`extra wasm memory in ${history}`, longest.wasmMiB - large.wasmMiB, "MiB", 12);
+  checkCount(`extra wasm memory in ${history}`, longest.wasmMiB - large.wasmMiB, "MiB", { goal: 12 });
 
   // docs/capacity.md prices these two. The agent answers no text that begins with "quiet".
   const answered = await stage.cost("large", () => stage.exchange("large", active));
-  reportValue("rows written for a post and its answer", answered.rowsWritten, "rows");
+  reportCount("rows written for a post and its answer", answered.rowsWritten, "rows");
   const group = `group:large,${[first, active, long].map(({ name }) => name)}`;
   await stage.cost("large", () => active.send(group, "quiet: all four sign this"));
   await long.close();
   const witnessed = await stage.cost("large", () => active.send(group, "quiet: one is away"));
-  reportValue("rows written as a witness of a post among four, while one is away", witnessed.rowsWritten, "rows");
+  reportCount("rows written as a witness of a post among four, while one is away", witnessed.rowsWritten, "rows");
 
   const day = await stage.cost("large", async () => {
     await objects.call("large", "maintain");
     await eventually("the sweep", async () => (await objects.call("large", "stored")).sweptAt > 0);
   });
-  check("publishes on a day without new messages", day.publishes, "calls", 0);
+  checkCount("publishes on a day without new messages", day.publishes, "calls", { goal: 0 });
   reportValue(`the daily search for missed messages, with ${counted(users)} users`, day.cpuMs, "ms of CPU");
 }

@@ -5,7 +5,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { parseArgs } from "node:util";
 import { root } from "../../support/project.mjs";
-import { reportSpread, reportValue } from "./figures.mjs";
+import { reportCount, reportSpread } from "./figures.mjs";
 import { median } from "./load.mjs";
 
 const { against } = parseArgs({ options: { against: { type: "string" }, quick: { type: "boolean" } } }).values;
@@ -33,9 +33,12 @@ export async function inTurns(count, sides, measure) {
   return turns;
 }
 
-/** Reports the figure that `pick` takes from a result. Each turn has a result for each of `BUILDS`. A comparison judges no `goal`. */
-export function reportBuilds(what, turns, pick, unit, goal) {
+/**
+ * Reports the figure that `pick` takes from a result. Each turn has a result for each of `BUILDS`.
+ * Only a count may have limits, and a comparison judges no `goal`.
+ */
+export function reportBuilds(what, turns, pick, unit, { goal, guard = goal } = {}) {
   const values = turns.map((turn) => turn.map(pick));
-  if (isComparison) reportSpread(what, values, unit);
-  else reportValue(what, median(values.flat()), unit, goal);
+  if (isComparison) reportSpread(what, values, unit, guard);
+  else reportCount(what, median(values.flat()), unit, { goal, guard });
 }

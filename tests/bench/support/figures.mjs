@@ -2,9 +2,9 @@
 // load on the machine affects both. The medians go to standard output for `cargo xtask bench`, one JSON object per
 // line.
 //
-// A result may have two limits. Its *goal* is what we want, and stays while it is missed. Its *guard* is a little worse than what we once
-// measured, and catches a slowdown. Both apply to the ratio, or to the value if there is no baseline.
+// Any result may have a goal, and only a count may have a guard: see `limits.mjs`. Both apply to the ratio, or to the value if there is no baseline.
 
+import { isSlowdown, judgeGoal, judgeGuard, meetsGoal } from "./limits.mjs";
 import { Side, median } from "./load.mjs";
 import { profile } from "./profile.mjs";
 
@@ -30,33 +30,19 @@ export const MEASURES = {
   latency: { of: (run) => run.latencyMs, unit: "ms, p50", digits: 2, isMoreBetter: false },
 };
 
-/** A result that misses its goal or its guard, or meets it by less than this share, is measured `RUNS_NEAR_GOAL` times. */
+/** A result that misses its goal, or meets it by less than this share, is measured `RUNS_NEAR_GOAL` times. */
 const MARGIN = 0.15;
 const RUNS_NEAR_GOAL = 3;
 
 /** Takes each result. `repeatNearGoal` replaces it while it collects a run. */
 let take = (result) => print([result]);
 
-/** Whether a result meets `limit` with `margin` to spare. Every result meets a limit of `null`. */
-function meets({ conclave, ratio = conclave, isMoreBetter }, limit, margin = 0) {
-  return limit === null || (isMoreBetter ? ratio >= limit * (1 + margin) : ratio <= limit * (1 - margin));
-}
-
-const isFarFromLimits = (result) => [result.goal, result.guard].every((limit) => meets(result, limit, MARGIN));
-
-/** Returns `limit` in words, and how the runs of one result compare with it. */
-function judge(runs, limit) {
-  if (limit === null) return null;
-  const met = runs.filter((run) => meets(run, limit)).length;
-  return {
-    text: `${runs[0].isMoreBetter ? "at least" : "at most"} ${limit}`,
-    verdict: met === runs.length ? "met" : met === 0 ? "missed" : "straddled",
-  };
-}
+/** A count is not worth repeating, and one with a goal always has a guard. */
+const needsRepeating = (result) => result.guard === undefined && !meetsGoal(result, MARGIN);
 
 /** Prints one row from the runs of one result. Where they differ, it shows their range. */
 function print(runs) {
-  const [{ what, unit, digits, goal, guard }] = runs;
+  const [{ what, unit, digits }] = runs;
   const range = (field, places) => {
     const values = runs.map((run) => run[field]).filter(Number.isFinite);
     const text = (value) => (places === undefined ? String(Number(value.toFixed(2))) : value.toFixed(places));
@@ -68,14 +54,15 @@ function print(runs) {
     baseline: range("baseline", digits),
     conclave: range("conclave", digits),
     ratio: range("ratio", 2),
-    goal: judge(runs, goal),
-    guard: judge(runs, guard),
+    goal: judgeGoal(runs),
+    guard: judgeGuard(runs),
+    isSlower: false,
   };
   console.log(JSON.stringify(figure));
 }
 
 /**
- * Runs `measure`, which reports some results. If one of them is close to a limit or misses it, runs `measure` twice more,
+ * Runs `measure`, which reports some results. If a time is close to its goal or misses it, runs `measure` twice more,
  * and prints the range of each result. `measure` gets the number of its run, from 0.
  */
 export async function repeatNearGoal(measure) {
@@ -87,27 +74,30 @@ export async function repeatNearGoal(measure) {
       take = (result) => run.push(result);
       await measure(runs.length);
       runs.push(run);
-    } while (!isQuick && runs.length < RUNS_NEAR_GOAL && !runs[0].every(isFarFromLimits));
+    } while (!isQuick && runs.length < RUNS_NEAR_GOAL && runs[0].some(needsRepeating));
   } finally {
     take = outer;
   }
   for (const rows of Map.groupBy(runs.flat(), ({ what, unit }) => `${what} ${unit}`).values()) print(rows);
 }
 
-/** Reports one result: `{ what, baseline, conclave, ratio, goal, guard, isMoreBetter, unit, digits }`. */
-export function report({ goal = null, guard = null, ...result }) {
-  take({ ...result, goal, guard });
+/** Reports one result: `{ what, baseline, conclave, ratio, goal, isMoreBetter, unit, digits }`. */
+export function report(result) {
+  take(result);
 }
 
-/** Prints the medians of `turns`, which are pairs of a baseline and a cost. `goal` and `guard` are upper limits for their ratio. */
-export function reportTurns(what, turns, unit, goal, guard) {
+/** Prints the medians of `turns`, which are pairs of a baseline and a cost. `goal` is an upper limit for their ratio. */
+export function reportTurns(what, turns, unit, goal) {
   const [baseline, conclave] = [0, 1].map((side) => median(turns.map((turn) => turn[side])));
   const ratio = median(turns.map(([theirs, ours]) => ours / theirs));
-  report({ what, baseline, conclave, ratio, goal, guard, isMoreBetter: false, unit, digits: 2 });
+  report({ what, baseline, conclave, ratio, goal, isMoreBetter: false, unit, digits: 2 });
 }
 
-/** Prints the medians of `turns`, as `reportTurns` does, each with its lowest and highest value. A baseline of 0 gives no ratio. */
-export function reportSpread(what, turns, unit) {
+/**
+ * Prints the medians of `turns`, which are pairs of an earlier build's cost and the current one's, each with its lowest and highest value.
+ * A baseline of 0 gives no ratio. `guard` is an upper limit for the current build's median count.
+ */
+export function reportSpread(what, turns, unit, guard) {
   const spread = (values, text) => {
     if (!values.every(Number.isFinite)) return "";
     const [middle, lowest, highest] = [median(values), Math.min(...values), Math.max(...values)].map(text);
@@ -118,17 +108,48 @@ export function reportSpread(what, turns, unit) {
   const [baseline, conclave] = sides.map((values) => spread(values, rounded));
   const ratios = turns.map(([theirs, ours]) => ours / theirs);
   const ratio = spread(ratios, (value) => value.toFixed(2));
-  console.log(JSON.stringify({ what, unit, baseline, conclave, ratio, goal: null, guard: null }));
+  const verdicts = {
+    goal: null,
+    guard: judgeGuard([{ what, unit, guard, conclave: median(sides[1]) }]),
+    isSlower: isSlowdown(turns),
+  };
+  console.log(JSON.stringify({ what, unit, baseline, conclave, ratio, ...verdicts }));
 }
 
-/** Prints a result that has no baseline. `goal` and `guard` are upper limits. */
-export function reportValue(what, value, unit, goal, guard) {
-  report({ what, unit, conclave: value, goal, guard });
+/** Prints a result that has no baseline. `goal` is an upper limit. */
+export function reportValue(what, value, unit, goal) {
+  report({ what, unit, conclave: value, goal });
 }
 
-/** Holds a goal that would tell a user little while it is met. It gets a row only if `value` is above `goal`. */
-export function check(what, value, unit, goal) {
-  if (!meets({ conclave: value }, goal)) reportValue(what, value, unit, goal);
+/** As `reportValue`, for a goal that would tell a user little while it is met. It gets a row only if it is missed. */
+export function checkValue(what, value, unit, goal) {
+  if (!meetsGoal({ conclave: value, goal })) reportValue(what, value, unit, goal);
+}
+
+function countResult(what, count, unit, { baseline, goal, guard = goal } = {}) {
+  return {
+    what,
+    unit,
+    baseline,
+    conclave: count,
+    ratio: baseline === undefined ? undefined : count / baseline,
+    goal,
+    guard,
+  };
+}
+
+/**
+ * Prints a count. `options` may have a `baseline`, and the upper limits `goal` and `guard`. The guard is the goal by default.
+ * Throws if it has a guard, and `unit` is no count.
+ */
+export function reportCount(what, count, unit, options) {
+  report(countResult(what, count, unit, options));
+}
+
+/** As `reportCount`, but the count gets a row only if it is above a limit. */
+export function checkCount(what, count, unit, options) {
+  const result = countResult(what, count, unit, options);
+  if (judgeGuard([result]).isBroken || !meetsGoal(result)) report(result);
 }
 
 /** Runs `baseline` and `conclave` (both options for `Side.open`) alternately and reports the medians. `conclave.pid` is the process to profile. */
@@ -136,7 +157,7 @@ export function compare(what, options) {
   return repeatNearGoal(() => compareOnce(what, options));
 }
 
-async function compareOnce(what, { measure, goal, guard, baseline, conclave }) {
+async function compareOnce(what, { measure, goal, baseline, conclave }) {
   const sides = [await Side.open(baseline), await Side.open(conclave)];
   const turns = [];
   try {
@@ -153,7 +174,6 @@ async function compareOnce(what, { measure, goal, guard, baseline, conclave }) {
     what,
     ...shown,
     goal,
-    guard,
     baseline: median(turns.map(([run]) => of(run))),
     conclave: median(turns.map(([, run]) => of(run))),
     // Compare adjacent turns, because outside load that lasts longer than a turn affects both.

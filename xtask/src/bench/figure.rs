@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::Deserialize;
 
-/// How the runs of a measurement compare with a limit.
+/// How the runs of a measurement compare with its goal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum Verdict {
@@ -16,17 +16,28 @@ pub(super) enum Verdict {
     Missed,
 }
 
-/// A goal or a guard. It applies to the ratio, or to the value if there is no baseline.
+/// What we want. It applies to the ratio, or to the value if there is no baseline.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
-pub(super) struct Limit {
-    /// The limit in words, such as "at most 1.5".
+pub(super) struct Goal {
+    /// The goal in words, such as "at most 1.5".
     pub(super) text: String,
     /// Whether the runs met it.
     pub(super) verdict: Verdict,
 }
 
+/// An upper limit for a count. `tests/bench/support/limits.mjs` refuses one for a time.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Guard {
+    /// The guard in words, such as "at most 3".
+    pub(super) text: String,
+    /// Whether the count was above it.
+    pub(super) is_broken: bool,
+}
+
 /// One benchmark result. Numbers stay as text, because the benchmark chooses their precision, and may give a range.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub(super) struct Figure {
     /// What was measured.
     pub(super) what: String,
@@ -38,10 +49,12 @@ pub(super) struct Figure {
     pub(super) conclave: String,
     /// `conclave` divided by `baseline`.
     pub(super) ratio: String,
-    /// What we want. It stays while it is missed.
-    pub(super) goal: Option<Limit>,
-    /// A limit near an earlier measurement, which catches a slowdown.
-    pub(super) guard: Option<Limit>,
+    /// It stays while it is missed.
+    pub(super) goal: Option<Goal>,
+    /// Only a count has one.
+    pub(super) guard: Option<Guard>,
+    /// Whether `--against` shows a slowdown.
+    pub(super) is_slower: bool,
 }
 
 impl Figure {
@@ -51,12 +64,9 @@ impl Figure {
             .map_err(|error| anyhow::anyhow!("cannot parse {line:?} as a figure: {error}"))
     }
 
-    /// Whether at least one run met the guard, or the goal if there is no guard.
-    ///
-    /// A guard stands beside a goal that is known to be missed. If that goal failed every run, nobody would notice a slowdown.
-    pub(super) fn is_good_enough(&self) -> bool {
-        let limit = self.guard.as_ref().or(self.goal.as_ref());
-        limit.is_none_or(|limit| limit.verdict != Verdict::Missed)
+    /// Whether this result makes the command fail. A missed goal does not, because a slow machine can cause that.
+    pub(super) fn is_regression(&self) -> bool {
+        self.is_slower || self.guard.as_ref().is_some_and(|guard| guard.is_broken)
     }
 }
 
@@ -67,10 +77,11 @@ impl fmt::Display for Figure {
             "{}: baseline {}, Conclave {} {}, ratio {}",
             self.what, self.baseline, self.conclave, self.unit, self.ratio
         )?;
-        for (name, limit) in [("goal", &self.goal), ("guard", &self.guard)] {
-            if let Some(limit) = limit {
-                write!(formatter, ", the {name} is {}", limit.text)?;
-            }
+        if let Some(goal) = &self.goal {
+            write!(formatter, ", the goal is {}", goal.text)?;
+        }
+        if let Some(guard) = &self.guard {
+            write!(formatter, ", the guard is {}", guard.text)?;
         }
         Ok(())
     }
@@ -83,48 +94,48 @@ pub(super) mod tests {
         *,
     };
 
-    const LINE: &str = r#"{"what":"w","unit":"u","baseline":"1","conclave":"2","ratio":"2.00","goal":{"text":"at least 3","verdict":"missed"},"guard":null}"#;
+    const LINE: &str = r#"{"what":"w","unit":"u","baseline":"1","conclave":"2","ratio":"2.00","goal":{"text":"at most 1","verdict":"missed"},"guard":null,"isSlower":false}"#;
 
-    /// A figure whose goal of 3 and guard of 1 have these verdicts.
-    pub(in crate::bench) fn figure(goal: Option<Verdict>, guard: Option<Verdict>) -> Figure {
-        let limit = |least: u8, verdict| Limit {
-            text: format!("at least {least}"),
-            verdict,
-        };
+    /// A figure with a goal of 1 and a guard of 3, each only if its verdict is given.
+    pub(in crate::bench) fn figure(goal: Option<Verdict>, is_broken: Option<bool>) -> Figure {
         Figure {
             what: "w".into(),
             unit: "u".into(),
             baseline: "1".into(),
             conclave: "2".into(),
             ratio: "2.00".into(),
-            goal: goal.map(|verdict| limit(3, verdict)),
-            guard: guard.map(|verdict| limit(1, verdict)),
+            goal: goal.map(|verdict| Goal {
+                text: "at most 1".into(),
+                verdict,
+            }),
+            guard: is_broken.map(|is_broken| Guard {
+                text: "at most 3".into(),
+                is_broken,
+            }),
+            is_slower: false,
         }
     }
 
     #[test]
     fn a_line_is_read_with_its_limits() -> anyhow::Result<()> {
         assert_eq!(Figure::read(LINE)?, figure(Some(Missed), None));
-        let guarded = LINE.replace("null", r#"{"text":"at least 1","verdict":"straddled"}"#);
-        assert_eq!(Figure::read(&guarded)?, figure(Some(Missed), Some(Straddled)));
+        let guarded = LINE.replace("null", r#"{"text":"at most 3","isBroken":true}"#);
+        assert_eq!(Figure::read(&guarded)?, figure(Some(Missed), Some(true)));
         Ok(())
     }
 
     #[test]
-    fn without_a_guard_a_figure_fails_if_every_run_misses_its_goal() {
-        assert!(!figure(Some(Missed), None).is_good_enough());
-        for goal in [Some(Met), Some(Straddled), None] {
-            assert!(figure(goal, None).is_good_enough(), "{goal:?}");
+    fn only_a_broken_guard_or_a_slowdown_is_a_regression() {
+        for goal in [Some(Met), Some(Straddled), Some(Missed), None] {
+            assert!(!figure(goal, None).is_regression(), "{goal:?}");
+            assert!(!figure(goal, Some(false)).is_regression(), "{goal:?}");
+            assert!(figure(goal, Some(true)).is_regression(), "{goal:?}");
         }
-    }
-
-    #[test]
-    fn with_a_guard_a_figure_fails_if_every_run_breaks_that_guard() {
-        for goal in [Some(Missed), None] {
-            assert!(!figure(goal, Some(Missed)).is_good_enough(), "{goal:?}");
-            assert!(figure(goal, Some(Straddled)).is_good_enough(), "{goal:?}");
-            assert!(figure(goal, Some(Met)).is_good_enough(), "{goal:?}");
-        }
+        let slower = Figure {
+            is_slower: true,
+            ..figure(None, Some(false))
+        };
+        assert!(slower.is_regression());
     }
 
     #[test]

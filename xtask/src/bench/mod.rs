@@ -70,7 +70,7 @@ impl Family {
     }
 }
 
-/// Runs the requested families and returns whether every figure [is good enough](Figure::is_good_enough). Fails if a build,
+/// Runs the requested families and returns whether no figure [is a regression](Figure::is_regression). Fails if a build,
 /// a benchmark or the page update fails.
 pub(crate) fn run(workspace: &Workspace, arguments: &BenchArguments) -> anyhow::Result<bool> {
     let revision = arguments.against.as_deref();
@@ -90,14 +90,16 @@ pub(crate) fn run(workspace: &Workspace, arguments: &BenchArguments) -> anyhow::
             build::parts(workspace, &tools, &[Part::Worker], Options::default().for_tests())?;
         }
     }
-    let mut are_met = true;
+    let parts = std::env::var("CONCLAVE_BENCH_PARTS").ok();
+    let mut regressions = Vec::new();
     for family in families {
         let (name, before) = (family.name(), machine::load());
         let figures = measure(workspace, &tools, *family, arguments.quick, earlier.as_ref())
             .with_context(|| format!("measuring {name}"))?;
-        are_met &= figures.iter().all(Figure::is_good_enough);
+        regressions.extend(figures.iter().filter(|figure| figure.is_regression()).cloned());
         println!("\n{}", page::table(&figures));
-        if arguments.quick {
+        if !is_whole_run(arguments, parts.as_deref()) {
+            progress::step(format_args!("a quick or partial run is not written to {PAGE}"));
             continue;
         }
         let path = workspace.path(PAGE);
@@ -118,7 +120,18 @@ pub(crate) fn run(workspace: &Workspace, arguments: &BenchArguments) -> anyhow::
         fs_err::write(&path, written)?;
         progress::step(format_args!("{name} is written to {PAGE}"));
     }
-    Ok(are_met)
+    if !regressions.is_empty() {
+        println!(
+            "These rows break a guard or show a slowdown:\n\n{}",
+            page::table(&regressions)
+        );
+    }
+    Ok(regressions.is_empty())
+}
+
+/// Whether a run's table may replace the page's. With only some `parts`, the rows of the others would be lost.
+fn is_whole_run(arguments: &BenchArguments, parts: Option<&str>) -> bool {
+    !arguments.quick && parts.is_none()
 }
 
 fn measure(
@@ -159,6 +172,18 @@ fn measure(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_quick_run_or_a_run_of_some_parts_replaces_no_table() {
+        let arguments = |quick| BenchArguments {
+            families: Vec::new(),
+            quick,
+            against: None,
+        };
+        assert!(is_whole_run(&arguments(false), None));
+        assert!(!is_whole_run(&arguments(true), None));
+        assert!(!is_whole_run(&arguments(false), Some("counts")));
+    }
 
     #[test]
     fn a_family_builds_the_test_worker_only_if_its_script_starts_it() -> anyhow::Result<()> {

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use anyhow::Context as _;
 
-use super::figure::{Figure, Limit, Verdict};
+use super::figure::{Figure, Guard, Verdict};
 
 /// The figures as a Markdown table.
 pub(super) fn table(figures: &[Figure]) -> String {
@@ -17,6 +17,7 @@ pub(super) fn table(figures: &[Figure]) -> String {
             Some(Verdict::Met) => "met",
             Some(Verdict::Straddled) => "*straddled*",
             Some(Verdict::Missed) => "**missed**",
+            None if figure.is_slower => "**slower**",
             None => "",
         };
         let _ = writeln!(
@@ -35,11 +36,11 @@ pub(super) fn table(figures: &[Figure]) -> String {
 }
 
 /// A guard that holds gets no verdict, so that "met" in a row always means its goal.
-fn guard_cell(Limit { text, verdict }: &Limit) -> String {
-    match verdict {
-        Verdict::Met => text.clone(),
-        Verdict::Straddled => format!("{text}, *straddled*"),
-        Verdict::Missed => format!("{text}, **broken**"),
+fn guard_cell(Guard { text, is_broken }: &Guard) -> String {
+    if *is_broken {
+        format!("{text}, **broken**")
+    } else {
+        text.clone()
     }
 }
 
@@ -66,18 +67,23 @@ mod tests {
     #[test]
     fn a_row_shows_both_limits_and_a_guard_that_holds_hides_no_missed_goal() {
         for (goal, guard, cells) in [
-            (Some(Missed), Some(Met), "at least 3 | **missed** | at least 1"),
-            (
-                Some(Missed),
-                Some(Missed),
-                "at least 3 | **missed** | at least 1, **broken**",
-            ),
-            (None, Some(Straddled), " |  | at least 1, *straddled*"),
-            (Some(Met), None, "at least 3 | met | "),
+            (Some(Missed), Some(false), "at most 1 | **missed** | at most 3"),
+            (None, Some(true), " |  | at most 3, **broken**"),
+            (Some(Straddled), None, "at most 1 | *straddled* | "),
+            (Some(Met), None, "at most 1 | met | "),
         ] {
             let row = format!("| w | 1 | 2 | u | 2.00 | {cells} |");
             assert_eq!(table(&[figure(goal, guard)]).lines().last(), Some(row.as_str()));
         }
+    }
+
+    #[test]
+    fn a_slowdown_is_marked() {
+        let slower = Figure {
+            is_slower: true,
+            ..figure(None, None)
+        };
+        assert!(table(&[slower]).contains("| **slower** |"));
     }
 
     #[test]
