@@ -302,7 +302,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   }
 
   #wake(): AwakeAgent {
-    const agent = new AwakeAgent(this.#schedule, this.ctx.storage, {
+    const agent = new AwakeAgent(this.#schedule, this.ctx.storage, this.#timers, {
       onMessage: (message, context) => this.onMessage?.(message, context),
       onTimer: async (name, context) => {
         // A deploy may have removed the method.

@@ -9,7 +9,7 @@ import type { ConversationCache } from "../endpoint/conversation_cache.js";
 import type { Endpoint } from "../endpoint/endpoint.js";
 import type { WebhookTarget } from "../endpoint/push/targets.js";
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
-import { sleep, sleepOrThrow, startTimer } from "../time/timer.js";
+import { InterruptibleSleep, sleepOrThrow, startTimer } from "../time/timer.js";
 import { hasCode } from "../rules/errors.js";
 import { errorFields, type LogFields } from "../rules/log/line.js";
 import type { Message } from "../rules/types.js";
@@ -29,7 +29,7 @@ import type { ReplyBudget } from "./reply_budget.js";
 import { LimitReports } from "./rules/limits.js";
 import type { Schedule } from "./schedule.js";
 import { callWithContext, type TimerContext } from "./timer_call.js";
-import { Timers } from "./timers.js";
+import type { Timers } from "./timers.js";
 import type { Upkeep } from "./upkeep.js";
 
 /** The idle timeout, counted from the last envelope. For half of this time, other members assume that the agent is awake. */
@@ -95,13 +95,13 @@ export class AwakeAgent {
   #server: Server | undefined;
   /** Held during a call of the app's `onMessage` or `onTimer`, until that has ended or timed out. */
   readonly #handlerLock = new Semaphore(1);
-  /** Ends the wait for the earliest timer. */
-  #timerWait: AbortController | undefined;
+  /** The wait for the earliest timer. */
+  readonly #timerWait = new InterruptibleSleep();
 
-  constructor(schedule: Schedule, storage: ObjectStorage, app: App) {
+  constructor(schedule: Schedule, storage: ObjectStorage, timers: Timers, app: App) {
     this.#schedule = schedule;
     this.#storage = storage;
-    this.#timers = new Timers(storage);
+    this.#timers = timers;
     this.#app = app;
   }
 
@@ -136,7 +136,7 @@ export class AwakeAgent {
 
   /** The app has set a timer, which may be the earliest now. */
   timerSet(): void {
-    this.#timerWait?.abort();
+    this.#timerWait.interrupt();
   }
 
   /** Passes the stored webhooks to the endpoint, in the background. */
@@ -260,9 +260,7 @@ export class AwakeAgent {
     const fire = () => this.#timers.fireNext(handle, this.#app.onError);
     while (!closing.aborted) {
       const { dueAt } = this.#timers;
-      this.#timerWait = linkedController(closing);
-      await sleep(dueAt - Date.now(), this.#timerWait.signal);
-      this.#timerWait.abort();
+      await this.#timerWait.sleep(dueAt - Date.now(), closing);
       if (dueAt <= Date.now()) await this.#keptOpen(() => this.#handlerLock.run(closing, fire));
     }
   }

@@ -106,7 +106,10 @@ export class Timers {
     this.#sql.exec(`INSERT OR REPLACE INTO "${TABLE}" VALUES (?, ?, ?)`, name, dueAt, attempts);
   }
 
-  /** Returns the first row. The table is missing until the first timer, and after the app's `deleteAll`. */
+  /**
+   * Returns the first row. The table is missing until the first timer, and after the app's `deleteAll`. Nothing reports that call, so
+   * `hasTable` cannot be cached.
+   */
   #query<Row>(statement: string, ...values: unknown[]): Row | undefined {
     const hasTable = this.#sql.exec("SELECT 1 FROM sqlite_master WHERE name = ?", TABLE).toArray().length > 0;
     return hasTable ? (this.#sql.exec(statement, ...values).toArray()[0] as Row | undefined) : undefined;

@@ -6,7 +6,7 @@
 import { linkedController } from "../rules/util/abort.js";
 import { type Activity, ReportThrottle } from "../rules/users/report_throttle.js";
 import { callOnce, rpcOf } from "../backend/calls.js";
-import { sleep } from "../time/timer.js";
+import { InterruptibleSleep } from "../time/timer.js";
 import type { Connection } from "../backend/transport/connection.js";
 import { RegistryService } from "../backend/transport/protobuf.js";
 import { delayAfter } from "../backend/transport/retry.js";
@@ -19,8 +19,8 @@ const RETRY_MS_MAX = 60_000;
 
 export class OpenedReports {
   readonly #throttle = new ReportThrottle();
-  /** Ends the wait for the next report. */
-  #wait: AbortController | undefined;
+  /** The wait for the next report. */
+  readonly #wait = new InterruptibleSleep();
   /** Ends the pause after a failed report. Her keys must not, or each would cause a call. */
   #backoff: AbortController | undefined;
 
@@ -31,7 +31,7 @@ export class OpenedReports {
 
   note(activity: Activity): void {
     this.#throttle.note(activity, Date.now());
-    this.#wait?.abort();
+    this.#wait.interrupt();
     if (activity === "restore") this.#backoff?.abort();
   }
 
@@ -39,9 +39,7 @@ export class OpenedReports {
     for (let failures = 0; !signal.aborted; ) {
       const dueInMs = this.#throttle.dueInMs(Date.now());
       if (dueInMs > 0) {
-        this.#wait = linkedController(signal);
-        await sleep(dueInMs, this.#wait.signal);
-        this.#wait.abort();
+        await this.#wait.sleep(dueInMs, signal);
         continue;
       }
       const pause = connection.nextPause();

@@ -43,6 +43,23 @@ export async function sleepOrThrow(
   signal?.throwIfAborted();
 }
 
+/** Lets a loop sleep until its next task is due, and lets others wake it when that time changes. */
+export class InterruptibleSleep {
+  #current: AbortController | undefined;
+
+  /** Like the function `sleep`, but also ends at `interrupt`. Make one call at a time. */
+  async sleep(delayMs: number, signal: AbortSignal): Promise<void> {
+    this.#current = linkedController(signal);
+    await sleep(delayMs, this.#current.signal);
+    this.#current.abort();
+  }
+
+  /** Ends the current sleep. It has no effect on a later one. */
+  interrupt(): void {
+    this.#current?.abort();
+  }
+}
+
 /** How long the work may take, and the reason with which its signal aborts after that. */
 export interface TimeLimit {
   readonly ms: number;
