@@ -102,6 +102,8 @@ function finalNotice({ view, warnings, connection, isEndedByApp }: ChatFacts): N
 /**
  * No post can pass one that a retired device has proposed and not signed. The message field stays all the same: the others still read a
  * post, and a witness dates it. Otherwise a member could keep her from cancelling a deal, by signing out.
+ *
+ * `isStopped` would be too early for this notice, because her signature may still be on its way. `isAwaited` has a grace period.
  */
 function stopNotice({ members }: ConversationSnapshot): Notice | undefined {
   const retired = partiesOf(members.filter(({ isAwaited, device }) => isAwaited && device === "retired"));
