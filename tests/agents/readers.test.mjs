@@ -259,6 +259,31 @@ test("a new post renders no picture again", (t) => {
   assert.deepEqual(draw({ ...picture, isRetired: true }), ["false", 2]);
 });
 
+test("a new picture makes the chat read the contacts again only if its author is not known", async (t) => {
+  const contacts = [...(await ann.contacts()), { agent: "agent:friend", standing: "known" }];
+  const reads = t.mock.method(ann, "contacts", async () => [...contacts]);
+  const Picture = ({ file }) => useIsAutoDownload(file) && file.name;
+  const page = document.createElement("div");
+  const app = createRoot(page);
+  t.after(() => app.unmount());
+  const rows = [];
+  /** Adds a picture, and waits until it may be downloaded. */
+  async function add(author) {
+    const file = { name: `${rows.length}.png`, type: "image/png", size: 1 };
+    rows.push({ key: file.name, author, parts: [{ kind: "file", file }] });
+    const chat = createElement(AutoDownloads, { view: { rows: [...rows] } }, createElement(Picture, { file }));
+    flushSync(() => app.render(createElement(ConclaveProvider, { endpoint: ann }, chat)));
+    await until(file.name, () => page.textContent === file.name);
+  }
+  await add("agent:friend");
+  reads.mock.resetCalls();
+  for (let count = 0; count < 3; count++) await add("agent:friend");
+  assert.equal(reads.mock.callCount(), 0);
+  // As after her post in another conversation, which causes no event about contacts.
+  contacts.push({ agent: "agent:newcomer", standing: "known" });
+  await add("agent:newcomer");
+});
+
 test("a link changes no word, and only the text in the chat has it", async (t) => {
   const url = "https://example.com/terms";
   const { number } = await say(ben, [

@@ -9,6 +9,7 @@
 import { closingOf } from "../endpoint/closing.js";
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { ConclaveError, hasCode, storageFull } from "../rules/errors.js";
+import type { EndpointEvent } from "../rules/events.js";
 import { describeError } from "../rules/util/foreign_error.js";
 import { tagOf } from "../rules/util/kinds.js";
 import { bindMembers } from "../rules/util/proxy.js";
@@ -88,6 +89,21 @@ export interface LiveOptions<T> {
   read(): Promise<T>;
   /** Runs when the first subscriber comes. Returns what to run when the last one leaves. */
   watch(refresh: () => void): () => void;
+}
+
+/** Returns the `watch` of a value that changes with some of the endpoint's events. */
+export function watchEvents(
+  endpoint: Endpoint,
+  isRelevant: (event: EndpointEvent) => boolean,
+): LiveOptions<unknown>["watch"] {
+  return (refresh) => {
+    const stopping = new AbortController();
+    const follow = async (): Promise<void> => {
+      for await (const event of endpoint.events({ signal: stopping.signal })) if (isRelevant(event)) refresh();
+    };
+    follow().catch(endpoint.log.onFailure("following the events for a snapshot"));
+    return () => stopping.abort();
+  };
 }
 
 /** Returns `snapshot` with an error. An equal error keeps its identity, so that a repeated failure renders nothing. */

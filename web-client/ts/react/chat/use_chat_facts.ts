@@ -2,7 +2,7 @@
 import { useEffect, useMemo } from "react";
 import type { Endpoint } from "../../endpoint/endpoint.js";
 import type { Address, AgentAddress } from "../../rules/types.js";
-import { LiveValue } from "../../conversations/live.js";
+import { LiveValue, watchEvents } from "../../conversations/live.js";
 import { addressesOf } from "../../conversations/rules/address.js";
 import type { LoadState } from "../../conversations/rules/load_state.js";
 import { postsNeeding } from "../../conversations/rules/needs_author.js";
@@ -32,14 +32,7 @@ function liveWarnings(endpoint: Endpoint, written: Address): LiveValue<typeof NO
       const { address } = addressesOf(written, endpoint.address);
       return { ...NO_WARNINGS, ...warningsOf(endpoint.state, address, endpoint.address) };
     },
-    watch(refresh) {
-      const stopping = new AbortController();
-      const follow = async (): Promise<void> => {
-        for await (const { kind } of endpoint.events({ signal: stopping.signal })) if (kind !== "post") refresh();
-      };
-      follow().catch(endpoint.log.onFailure("following the warnings of a chat"));
-      return () => stopping.abort();
-    },
+    watch: watchEvents(endpoint, ({ kind }) => kind !== "post"),
   });
 }
 

@@ -1,39 +1,48 @@
 /** Whether a picture loads by itself depends on who sent it. This file reads the contacts, and tells the pictures of one conversation. */
 import { createContext, type ReactNode, useContext, useEffect, useMemo, useState } from "react";
+import { LiveValue, watchEvents } from "../../../conversations/live.js";
+import type { LoadState } from "../../../conversations/rules/load_state.js";
 import type { ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
+import type { Endpoint } from "../../../endpoint/endpoint.js";
 import type { FilePart } from "../../../rules/content/read.js";
 import type { Contact } from "../../../rules/types.js";
 import { useEndpoint } from "../../provider.js";
-import { autoDownloads, claimedPictures } from "../rules/pictures.js";
+import { useLive } from "../../use_live.js";
+import { autoDownloads, claimedPictures, knownAgents } from "../rules/pictures.js";
 
 const Files = /* @__PURE__ */ createContext<ReadonlySet<FilePart> | undefined>(undefined);
+
+interface ContactsSnapshot extends LoadState {
+  readonly contacts: readonly Contact[];
+}
+
+const LOADING: ContactsSnapshot = { isLoading: true, error: undefined, contacts: [] };
+
+function liveContacts(endpoint: Endpoint): LiveValue<ContactsSnapshot> {
+  return new LiveValue(endpoint, {
+    initial: LOADING,
+    read: async () => ({ isLoading: false, error: undefined, contacts: await endpoint.contacts() }),
+    watch: watchEvents(endpoint, ({ kind }) => kind === "contacts" || kind === "missed"),
+  });
+}
 
 /** Reads nothing in a conversation without pictures of others. */
 function useContacts(rows: readonly Row[]): readonly Contact[] {
   const endpoint = useEndpoint();
-  const [contacts, setContacts] = useState<readonly Contact[]>([]);
-  const lastPicture = rows.findLast((row) => !row.mine && claimedPictures(row).length > 0)?.key;
-  // An own post makes all members known, and no event says so.
+  const pictures = rows.filter((row) => !row.mine && claimedPictures(row).length > 0);
+  const isNeeded = pictures.length > 0;
+  const live = useMemo(() => (endpoint && isNeeded ? liveContacts(endpoint) : undefined), [endpoint, isNeeded]);
+  const snapshot = useLive(live, LOADING);
+  // A read that has failed may have missed a block.
+  const { contacts } = snapshot.error === undefined ? snapshot : LOADING;
+
+  // An own post makes all members known, here or in another conversation, and no event says so.
+  const known = knownAgents(contacts);
+  const lastInDoubt = pictures.findLast(({ author }) => !known.has(author))?.key;
   const hasPosted = rows.some(({ author, status }) => author === endpoint?.address && status !== "waiting");
   useEffect(() => {
-    if (endpoint === undefined || lastPicture === undefined) return undefined;
-    const watching = new AbortController();
-    const { signal } = watching;
-    const read = async (): Promise<void> => {
-      const current = await endpoint.contacts();
-      if (!signal.aborted) setContacts(current);
-    };
-    const follow = async (): Promise<void> => {
-      for await (const { kind } of endpoint.events({ signal }))
-        if (kind === "contacts" || kind === "missed") await read();
-    };
-    Promise.all([follow(), read()]).catch((error: unknown) => {
-      if (signal.aborted) return;
-      setContacts([]);
-      endpoint.log.onFailure("reading the contacts")(error);
-    });
-    return () => watching.abort();
-  }, [endpoint, lastPicture, hasPosted]);
+    if (lastInDoubt !== undefined) live?.refresh();
+  }, [live, lastInDoubt, hasPosted]);
   return contacts;
 }
 

@@ -5,7 +5,7 @@
 import type { ConversationSnapshot, Row } from "../../../conversations/rules/types.js";
 import { PICTURE_MAX } from "../../../rules/content/picture.js";
 import type { FilePart } from "../../../rules/content/read.js";
-import type { Contact } from "../../../rules/types.js";
+import type { AgentAddress, Contact } from "../../../rules/types.js";
 
 /** Whether a file is worth downloading as a picture. That is its author's word, and only its bytes decide whether it is shown. */
 export function claimsPicture({ name, type, size }: FilePart): boolean {
@@ -16,12 +16,15 @@ export function claimsPicture({ name, type, size }: FilePart): boolean {
 export const claimedPictures = ({ parts }: Row): FilePart[] =>
   parts.flatMap((part) => (part.kind === "file" && claimsPicture(part.file) ? [part.file] : []));
 
+export const knownAgents = (contacts: readonly Contact[]): Set<AgentAddress> =>
+  new Set(contacts.filter(({ standing }) => standing === "known").map(({ agent }) => agent));
+
 /** Each author counts alone, because a known member can bring a stranger into a group. Until the contacts are read, pass none. */
 export function autoDownloads(
   { rows, invitation, isBlocked }: Pick<ConversationSnapshot, "rows" | "invitation" | "isBlocked">,
   contacts: readonly Contact[],
 ): Set<FilePart> {
-  const known = new Set(contacts.filter(({ standing }) => standing === "known").map(({ agent }) => agent));
+  const known = knownAgents(contacts);
   const isAccepted = invitation === undefined && !isBlocked;
   // A retired device may have been stolen.
   const trusted = rows.filter(
