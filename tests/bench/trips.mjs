@@ -1,4 +1,4 @@
-// Counts the network trips of posts and of opening, with endpoints in Chromium behind a slow link. docs/benchmarks.md
+// Times posts and opening on a slow link, and counts their network trips. The endpoints run in Chromium. docs/benchmarks.md
 // explains the rows. With CONCLAVE_TIMELINE=1, it prints the traffic of each row's median run.
 
 import fs from "node:fs";
@@ -10,8 +10,11 @@ import { inOrder, lookUp } from "../support/private_topics.mjs";
 import { root, serve } from "../support/project.mjs";
 import { Relay } from "../support/relay.mjs";
 import { until } from "../support/until.mjs";
-import { isQuick, repeatNearGoal, report } from "./support/figures.mjs";
+import { chosenParts, isQuick, repeatNearGoal, report, reportCount } from "./support/figures.mjs";
+import { fewestTrips, Lockstep } from "./support/lockstep.mjs";
+import { quiet } from "./support/quiet.mjs";
 
+const PARTS = chosenParts(["times", "counts"]);
 const TRIP_MS = 500;
 const RUNS = isQuick ? 1 : 3;
 /** Long enough for the agent's proof and the Registry's keys to be due for renewal. */
@@ -83,17 +86,24 @@ async function slowly(work) {
   return { result, startMs, events };
 }
 
+/** Runs `work` in lockstep, and returns its trips. */
+async function inLockstep(work) {
+  await quiet();
+  using links = new Lockstep(relay);
+  let isDone = false;
+  const [trips] = await Promise.all([links.stepUntil(() => isDone), work().finally(() => (isDone = true))]);
+  return trips;
+}
+
 async function repeat(run) {
   const runs = [];
   while (runs.length < RUNS) runs.push(await run());
   return runs;
 }
 
-/** Reports the median of the runs of `slowly`. `msOf` takes the milliseconds from a result. */
-function reportTrips(what, goal, runs, msOf = (ms) => ms) {
-  const { result, startMs, events } = runs.toSorted((a, b) => msOf(a.result) - msOf(b.result))[
-    Math.floor(runs.length / 2)
-  ];
+/** Reports the median of the runs of `slowly`. */
+function reportTime(what, goal, runs) {
+  const { result, startMs, events } = runs.toSorted((a, b) => a.result - b.result)[Math.floor(runs.length / 2)];
   if (process.env.CONCLAVE_TIMELINE) {
     console.error(`\n${what}\n  trip  connection`);
     for (const event of events) {
@@ -106,8 +116,8 @@ function reportTrips(what, goal, runs, msOf = (ms) => ms) {
   report({
     what,
     baseline: TRIP_MS,
-    conclave: msOf(result),
-    ratio: msOf(result) / TRIP_MS,
+    conclave: result,
+    ratio: result / TRIP_MS,
     goal,
     isMoreBetter: false,
     unit: "ms",
@@ -116,7 +126,7 @@ function reportTrips(what, goal, runs, msOf = (ms) => ms) {
 }
 
 /** The deployment's clock cannot be moved. So the link first shows it as slow, and the endpoints then jump to the true time. */
-async function postAfterQuietMinutes({ page, post }) {
+async function postAfterQuietMinutes(link, { page, post }) {
   relay.clockLagSeconds = QUIET_SECONDS;
   await post();
   await relay.idle();
@@ -128,11 +138,14 @@ async function postAfterQuietMinutes({ page, post }) {
       Date.now = () => now() + ms;
     }, QUIET_SECONDS * 1_000);
   }
-  return slowly(post);
+  return link(post);
 }
 
-function measureTrips(what, goal, run) {
-  return repeatNearGoal(async () => reportTrips(what, goal, await repeat(run)));
+/** `run(link)` passes its work to `link`. `goal` is for the time, and `guard` for the count, both in trips. */
+async function measure(what, { goal, guard }, run) {
+  if (PARTS.includes("times"))
+    await repeatNearGoal(async () => reportTime(what, goal, await repeat(() => run(slowly))));
+  if (PARTS.includes("counts")) reportCount(what, await fewestTrips(guard, () => run(inLockstep)), "trips", { guard });
 }
 
 async function laterPosts(size) {
@@ -141,35 +154,39 @@ async function laterPosts(size) {
   for (const name of app.names.slice(1)) await app.accept(name);
   // WebAssembly starts unoptimised.
   await repeat(app.post);
-  await measureTrips(`a post, ${size} members`, 3.5, () => slowly(app.post));
-  await measureTrips(`a post after five quiet minutes, ${size} members`, 4, () => postAfterQuietMinutes(app));
+  await measure(`a post, ${size} members`, { goal: 3.5, guard: 3 }, (link) => link(app.post));
+  await measure(`a post after five quiet minutes, ${size} members`, { goal: 4, guard: 3 }, (link) =>
+    postAfterQuietMinutes(link, app),
+  );
   await app.page.close();
 }
 
-async function firstPost(size, authorPlace) {
+async function firstPost(link, size, authorPlace) {
   const { page, names, post } = await openApp(size);
-  return slowly(() => post(names[authorPlace])).finally(() => page.close());
+  return link(() => post(names[authorPlace])).finally(() => page.close());
 }
 
-/** Opens a new agent. A neighbour without delay invites it as soon as its name is registered. */
-async function opening(neighbour) {
+/** Opens a new agent. If there is a `neighbour`, which has no delay, it invites the agent as soon as the name is registered. */
+async function opening(link, neighbour) {
   const { page } = await openApp(0);
   const name = newName();
   const open = () =>
     page.evaluate(
-      async (options) => {
+      async ([options, isInvited]) => {
         const start = performance.now();
         const endpoint = await window.Endpoint.open({ ...options, accept: "none" });
-        const openMs = performance.now() - start;
+        if (!isInvited) return performance.now() - start;
         for await (const { kind } of endpoint.events({ signal: AbortSignal.timeout(30_000) })) {
-          if (kind === "invitation") return { openMs, reachedMs: performance.now() - start };
+          if (kind === "invitation") return performance.now() - start;
         }
         throw new Error("the invitation did not arrive");
       },
-      { url: relay.url, name },
+      [{ url: relay.url, name }, neighbour !== undefined],
     );
   const invite = async () => {
     await until("the registration", () => relay.calls.includes("POST Register"));
+    // In lockstep, polling for a name that is held back would keep the processes from becoming quiet.
+    await relay.sentMayPass;
     await until("the name", () =>
       neighbour.page.evaluate(async (to) => {
         const [endpoint] = Object.values(window.agents);
@@ -180,7 +197,7 @@ async function opening(neighbour) {
       }, `agent:${name}`),
     );
   };
-  return slowly(async () => (await Promise.all([open(), invite()]))[0]).finally(() => page.close());
+  return link(async () => (await Promise.all([open(), neighbour && invite()]))[0]).finally(() => page.close());
 }
 
 try {
@@ -189,17 +206,20 @@ try {
   await laterPosts(2);
   await laterPosts(4);
   await laterPosts(10);
-  await measureTrips("the first post, 2 members", 5, () => firstPost(2, 0));
-  await measureTrips("the first post, 4 members, if the author can compute the topic", 6, () => firstPost(4, 0));
-  await measureTrips("the first post, 4 members, if the author must ask for the topic", 6, () => firstPost(4, 3));
+  await measure("the first post, 2 members", { goal: 5, guard: 4 }, (link) => firstPost(link, 2, 0));
+  await measure("the first post, 4 members, if the author can compute the topic", { goal: 6, guard: 5 }, (link) =>
+    firstPost(link, 4, 0),
+  );
+  await measure("the first post, 4 members, if the author must ask for the topic", { goal: 6, guard: 6 }, (link) =>
+    firstPost(link, 4, 3),
+  );
   const neighbour = await openApp(1, deployment.url);
   // No client can avoid the trips of TCP and TLS on a first visit.
   relay.connectionTrips = 0;
-  await repeatNearGoal(async () => {
-    const runs = await repeat(() => opening(neighbour));
-    reportTrips("opening a new agent", 1.5, runs, ({ openMs }) => openMs);
-    reportTrips("opening a new agent and receiving an invitation", 2.5, runs, ({ reachedMs }) => reachedMs);
-  });
+  await measure("opening a new agent", { goal: 1.5, guard: 1 }, opening);
+  await measure("opening a new agent and receiving an invitation", { goal: 2.5, guard: 2 }, (link) =>
+    opening(link, neighbour),
+  );
 } finally {
   await browser?.close();
   relay?.stop();

@@ -12,6 +12,8 @@ export class Relay {
   tripMs = 0;
   /** The trips that a new connection waits before its first byte leaves. TCP and TLS 1.3 take two. */
   connectionTrips = 2;
+  /** @type {(() => Promise<void>) | undefined} Called for each new connection, whose first byte waits for the result. */
+  connect;
   /** Subtracted from the time that the deployment's answers show. */
   clockLagSeconds = 0;
   /** @type {(text: string) => string} Edits the text of what a client sends over HTTP. */
@@ -49,6 +51,11 @@ export class Relay {
   /** The calls among the events, such as `OPTIONS Register`, `POST Register` or `socket Publish`. */
   get calls() {
     return this.events.flatMap(({ call }) => call ?? []);
+  }
+
+  /** Settles when `holdSent` lets pass what clients send now. */
+  get sentMayPass() {
+    return this.#sentMayPass;
   }
 
   idle() {
@@ -110,6 +117,8 @@ export class Relay {
     let isSubscription = false;
     let newestCall = { missingBytes: 0 };
     const up = this.#lane(this.connectionTrips * this.tripMs);
+    const connected = this.connect?.();
+    if (connected) up(() => connected);
     const down = this.#lane(0);
     this.#connections.add(connection);
     note("connects", 0);

@@ -7,6 +7,7 @@ import { loginOf } from "../../support/users.mjs";
 import { BUILDS, inTurns, isComparison, reportBuilds } from "../support/builds.mjs";
 import { isQuick, reportTurns } from "../support/figures.mjs";
 import { COMPARED_TURNS } from "../support/limits.mjs";
+import { quiet } from "../support/quiet.mjs";
 import { itemised, KINDS } from "./call_counts.mjs";
 import { Peers, textOf } from "./peers.mjs";
 import { ReadersBrowser } from "./readers_browser.mjs";
@@ -66,7 +67,7 @@ class Reader {
   async receive(count, pauseMs) {
     await this.#peers.post(count, { pauseMs });
     await until(`${this.name} to read the post`, () => this.#tab.call("hasRead", textOf(this.#peers.posts)));
-    await this.#browser.quiet();
+    await quiet();
   }
 
   /** Returns the CPU time of one post. */

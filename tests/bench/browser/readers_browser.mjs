@@ -9,13 +9,9 @@ import { temporaryFolder } from "../../support/deployment.mjs";
 import { writeLongHistory } from "../../support/long_history.mjs";
 import { CURRENT } from "../support/builds.mjs";
 import { cpuMs } from "../support/cpu.mjs";
+import { quiet } from "../support/quiet.mjs";
 import { profiled } from "./cpu_profile.mjs";
 import { serveSite } from "./site.mjs";
-
-/** The browser is quiet when it uses at most `QUIET_CPU_MS` in `QUIET_MS`. */
-const QUIET_MS = 250;
-const QUIET_CPU_MS = 10;
-const QUIET_TRIES = 40;
 
 /** The longest wait for a page. The full check of the largest store takes minutes on a busy machine. */
 const CALL_MS = 20 * 60_000;
@@ -105,7 +101,8 @@ export class ReadersBrowser {
    * the page's process, in which its worker runs too. With `CONCLAVE_BENCH_PROFILE`, prints a profile under the title `what`, if there is one.
    */
   async measure(what, work) {
-    await this.quiet();
+    // A new tab and a closed one keep the browser busy for a while. That work would make the two sides of a ratio more alike.
+    await quiet();
     return profiled(what, this.#context.browser(), async () => {
       const before = await this.#processes();
       const result = await work();
@@ -116,34 +113,17 @@ export class ReadersBrowser {
     });
   }
 
-  async #processes(otherIds = []) {
+  async #processes() {
     const { processInfo } = await this.#session.send("SystemInfo.getProcessInfo");
-    return [...processInfo, ...otherIds.map((id) => ({ id }))].map(({ id, type }) => ({
-      id,
-      type,
-      ms: cpuMs(id) ?? 0,
-    }));
+    return processInfo.map(({ id, type }) => ({ id, type, ms: cpuMs(id) ?? 0 }));
   }
 
-  async #usedSince(before, otherIds) {
+  async #usedSince(before) {
     const earlier = new Map(before.map(({ id, ms }) => [id, ms]));
-    return (await this.#processes(otherIds)).map((one) => ({
+    return (await this.#processes()).map((one) => ({
       ...one,
       ms: Math.max(0, one.ms - (earlier.get(one.id) ?? 0)),
     }));
-  }
-
-  /**
-   * Waits until the browser is quiet, and the processes `otherIds` too. A new tab and a closed one keep it busy for a while.
-   * That work would make the two sides of a ratio more alike.
-   */
-  async quiet(otherIds) {
-    for (let tries = 0; tries < QUIET_TRIES; tries += 1) {
-      const before = await this.#processes(otherIds);
-      await sleep(QUIET_MS);
-      if (total(await this.#usedSince(before, otherIds)) <= QUIET_CPU_MS) return;
-    }
-    console.error("the browser does not become quiet, so the next figure may be too high");
   }
 
   async [Symbol.asyncDispose]() {

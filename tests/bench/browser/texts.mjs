@@ -4,6 +4,7 @@ import { HOSTILE_POSTS } from "../../support/hostile_texts.mjs";
 import { until } from "../../support/until.mjs";
 import { loginOf } from "../../support/users.mjs";
 import { isQuick, reportValue } from "../support/figures.mjs";
+import { quiet } from "../support/quiet.mjs";
 import { ReadersBrowser } from "./readers_browser.mjs";
 
 const POSTS = 40;
@@ -36,7 +37,7 @@ export async function texts(machine) {
 
     async function report(place, isShown) {
       await until(place, isShown);
-      await browser.quiet();
+      await quiet();
       const tasks = await tab.call("takeLongTasks");
       const what = `${place} with ${POSTS} hostile posts (${kind})`;
       const sum = tasks.reduce((total, ms) => total + ms, 0);

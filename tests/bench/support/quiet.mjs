@@ -1,0 +1,47 @@
+// Finds out when the processes of a benchmark have nothing left to do, however slow or busy the machine is. Linux only.
+
+import fs from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { until } from "../../support/until.mjs";
+import { cpuMs } from "./cpu.mjs";
+
+/** Quiet processes use at most `QUIET_CPU_MS` in `QUIET_MS`. */
+const QUIET_MS = 150;
+const QUIET_CPU_MS = 10;
+const DEADLINE_MS = 120_000;
+
+/** Lists the processes in `/proc`, or the threads in `/proc/PID/task`. */
+function tasksIn(folder) {
+  return fs
+    .readdirSync(folder)
+    .filter(Number)
+    .flatMap((id) => {
+      try {
+        const [state, parent] = fs.readFileSync(`${folder}/${id}/stat`, "latin1").split(") ").at(-1).split(" ");
+        return { id, state, parent };
+      } catch {
+        // Expected: it has ended meanwhile.
+        return [];
+      }
+    });
+}
+
+function descendantsOf(pid, all = tasksIn("/proc")) {
+  return all.filter(({ parent }) => parent === pid).flatMap(({ id }) => [id, ...descendantsOf(id, all)]);
+}
+
+/** A thread that waits for a core (R) or for the disk (D) uses no CPU time, but has work. */
+const hasWork = (pid) => tasksIn(`/proc/${pid}/task`).some(({ state }) => state === "R" || state === "D");
+
+async function isQuiet() {
+  const pids = descendantsOf(String(process.pid));
+  const usedMs = () => pids.reduce((sum, pid) => sum + cpuMs(pid), 0);
+  const beforeMs = usedMs();
+  await sleep(QUIET_MS);
+  return !pids.some(hasWork) && usedMs() - beforeMs <= QUIET_CPU_MS;
+}
+
+/** Resolves when all processes that this one has started are quiet. Rejects after two minutes. */
+export function quiet() {
+  return until("every process to be quiet", isQuiet, DEADLINE_MS, 0);
+}
