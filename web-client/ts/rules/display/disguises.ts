@@ -3,7 +3,7 @@
  * read differently, such as hidden characters, or text that imitates the sentence for a file. Start at `disguisesOf`.
  */
 import { type Disguise, disguisesIn } from "../content/disguised_text.js";
-import { TextMarker } from "../content/hidden.js";
+import type { TextMarker } from "../content/hidden.js";
 import { isObject } from "../content/json.js";
 import { tidyProse } from "../content/prose.js";
 import type { ContentReading } from "../content/read.js";
