@@ -9,7 +9,7 @@ use conclave_push::PushSettings;
 
 use crate::{
     archive::ArchiveSettings, budgets::Budgets, chain_routes::ChainRoutes, files::FileSettings,
-    session::output::OUTPUT_BYTES_MAX,
+    host::PAGE_ROWS, session::output::OUTPUT_BYTES_MAX,
 };
 
 /// The shard count of a new deployment if `CONCLAVE_SHARDS` is unset.
@@ -64,6 +64,8 @@ pub struct Configuration {
     pub socket_calls: u32,
     /// Maximum bytes a stream queues for a slow client. No environment variable sets it.
     pub stream_output_bytes_max: usize,
+    /// The most rows in a page of a reshard, at least 1. No environment variable sets it.
+    pub reshard_page_rows: u32,
     /// Timeout of a call to an object or a chain, in milliseconds. A client's deadline can shorten it.
     pub max_call_duration_ms: u32,
     /// Which handles may be claimed. The minimum length is published; the reserved names are not.
@@ -118,6 +120,7 @@ impl Default for Configuration {
             max_pong_wait_ms: DEFAULT_MAX_PONG_WAIT_MS,
             socket_calls: DEFAULT_SOCKET_CALLS,
             stream_output_bytes_max: OUTPUT_BYTES_MAX,
+            reshard_page_rows: PAGE_ROWS,
             max_call_duration_ms: DEFAULT_MAX_CALL_DURATION_MS,
             handles: HandlePolicy::default(),
             min_libxmtp_version: String::new(),

@@ -81,7 +81,11 @@ impl<P: Platform> Backend<P> {
                 let objects = backend.objects_to_restore(*keep_registry, *has_files);
                 backend.finish_restore(restore, &objects).await
             }
-            Command::Reshard { shards, id } => self.reshard(*shards, id.as_deref()).await,
+            Command::Reshard {
+                shards,
+                id,
+                accepts_pause,
+            } => self.reshard(*shards, id.as_deref(), *accepts_pause).await,
             Command::AbortReshard => self.abort_reshard().await,
             Command::Step(_) => Err(command.not_served()),
         }

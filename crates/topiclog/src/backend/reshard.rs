@@ -13,7 +13,12 @@ use crate::{
 impl<P: Platform> Backend<P> {
     /// Does the next part of a reshard to `count` shards, and reports the progress. The operator repeats it until `stage` is "done".
     /// A repeat names the reshard by its `id`, so that it does not begin again what somebody else has given up.
-    pub(super) async fn reshard(&self, count: u32, id: Option<&str>) -> Result<Body, Status> {
+    pub(super) async fn reshard(
+        &self,
+        count: u32,
+        id: Option<&str>,
+        accepts_pause: bool,
+    ) -> Result<Body, Status> {
         let layout = self.layout().await?;
         let (plan, stage) = match layout.reshard()? {
             None if layout.shard_count == count => return Ok(json!({ "stage": "done" }).into()),
@@ -23,22 +28,30 @@ impl<P: Platform> Backend<P> {
                 ..
             }) if id.is_some() => {
                 return Err(Status::aborted(
-                    "the reshard was given up, by `abort-reshard` or because this command was silent for too long",
+                    "the reshard was given up, by `abort-reshard`, because an object failed in the pause, or because this command was silent for an hour",
                 ));
             }
-            None => (self.begin(layout.shard_count, count).await?, Stage::Frozen),
+            None => (self.begin(layout.shard_count, count).await?, Stage::Joined),
             Some(Reshard {
                 plan,
                 stage: Stage::Revoked,
             }) => {
                 Driver::new(&self.platform, &plan).abort().await?;
-                (self.begin(plan.from, count).await?, Stage::Frozen)
+                (self.begin(plan.from, count).await?, Stage::Joined)
             }
             Some(Reshard { plan, stage }) if plan.to != count => return Err(unfinished(&plan, &stage)),
             Some(Reshard { plan, stage }) => (plan, stage),
         };
-        let mut progress = match Driver::new(&self.platform, &plan).advance(&stage).await? {
+        let driver = Driver::new(&self.platform, &plan).accepting_pause(accepts_pause);
+        let mut progress = match driver.advance(&stage).await? {
             Progress::Copying { bytes } => json!({ "stage": "copying", "bytes": bytes }),
+            Progress::CatchingUp { changes } => json!({ "stage": "catching-up", "changes": changes }),
+            Progress::Paused { changes, paused_ms } => {
+                json!({ "stage": "paused", "changes": changes, "pausedMs": paused_ms })
+            }
+            Progress::Switched { paused_ms } => {
+                json!({ "stage": "pruning", "deleted": 0, "pausedMs": paused_ms })
+            }
             Progress::Pruning { deleted } => json!({ "stage": "pruning", "deleted": deleted }),
         };
         progress["id"] = plan.id.into();

@@ -148,6 +148,8 @@ pub enum Command {
         shards: u32,
         /// From the previous response. `None` at first, which may begin a reshard.
         id: Option<String>,
+        /// Whether to pause publishes for as long as it takes, if the copy cannot catch up with them.
+        accepts_pause: bool,
     },
     /// Gives up a reshard that has not switched to the new count.
     AbortReshard,

@@ -93,6 +93,7 @@ impl Command {
             "reshard" => Self::Reshard {
                 shards: shards_in(body)?,
                 id: body.optional_text("id")?,
+                accepts_pause: fields["acceptPause"] == true,
             },
             "abort-reshard" => Self::AbortReshard,
             _ => return Err(unknown(name)),
@@ -203,7 +204,14 @@ impl Command {
                 "restore-finish",
                 json!({ "restore": restore, "keepRegistry": keep_registry, "hasFiles": has_files }),
             ),
-            Self::Reshard { shards, id } => ("reshard", json!({ "shards": shards, "id": id })),
+            Self::Reshard {
+                shards,
+                id,
+                accepts_pause,
+            } => (
+                "reshard",
+                json!({ "shards": shards, "id": id, "acceptPause": accepts_pause }),
+            ),
             Self::AbortReshard => ("abort-reshard", Value::Null),
             Self::Step(step) => step.name_and_fields(),
         }
@@ -337,7 +345,7 @@ mod tests {
             "name": "alice", "caller": "api_key:app", "seconds": 60, "offset": 8, "now": true,
             "backup": "b", "restore": "r", "sha256": "s", "identifier": "i", "shards": 4, "schemaVersion": 2,
             "registry": { "firstKey": "f", "configuredKey": "c" }, "keepRegistry": true,
-            "others": ["registry"], "listed": 6,
+            "others": ["registry"], "listed": 6, "acceptPause": true,
             "hasFiles": true, "id": "p", "user": "auth0|5f7c", "after": "bob", "digest": hex::encode([9; 32]),
         });
         let data = Bytes::from_static(b"a\npage");

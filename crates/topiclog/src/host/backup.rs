@@ -13,7 +13,8 @@ use sha2::{Digest as _, Sha256};
 use super::{
     Host,
     job::{Job, Phase},
-    pages, snapshot, tables,
+    pages::{self, PAGE_ROWS, Room},
+    snapshot, tables,
 };
 use crate::{
     command::{Body, invalid},
@@ -42,7 +43,9 @@ impl<P: ObjectPlatform> Host<P> {
                 source: tables::schema_hash(sql).map_err(from_sql_error)?,
                 ..Job::default()
             };
-            self.advance(job, &|| snapshot::discard(sql).and_then(|()| snapshot::take(sql)))?;
+            self.advance(job, &|| {
+                snapshot::discard(sql).and_then(|()| snapshot::take(sql, tables::copied(sql)?))
+            })?;
             running.gate.pause(pause_ms_max(shards));
         }
         Ok(())
@@ -80,10 +83,11 @@ impl<P: ObjectPlatform> Host<P> {
             ));
         }
         let mut cursor = BackupCursor::decode(cursor).map_err(|error| invalid("cursor", &error))?;
+        let names = tables::copied(sql).map_err(from_sql_error)?;
         let mut page = BackupPage {
             backup: job.id,
             object: self.name.to_string(),
-            ..pages::read(sql, &mut cursor).map_err(from_sql_error)?
+            ..pages::read(sql, names, &mut cursor, Room::new(PAGE_ROWS)).map_err(from_sql_error)?
         };
         self.add_segment(&mut page, &mut cursor).await?;
         let data = page.encode_to_vec();

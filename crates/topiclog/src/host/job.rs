@@ -105,6 +105,11 @@ impl Job {
         self.is_restore() || self.reshard().is_some_and(|reshard| reshard.stage.is_stopped())
     }
 
+    /// Whether the program serves while a reshard copies its rows.
+    pub(super) fn is_copied(&self) -> bool {
+        self.reshard().is_some_and(|reshard| reshard.stage.is_copied())
+    }
+
     /// Whether the program may serve only reads.
     pub(super) fn is_frozen(&self) -> bool {
         self.reshard().is_some_and(|reshard| reshard.stage.is_frozen())

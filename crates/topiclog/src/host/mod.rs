@@ -5,10 +5,13 @@
 //! - `job`: their stored progress; `takeover`: ends a job whose command has died;
 //! - `layout`: the shard count that they work with;
 //! - `segments`: copies a shard's archive; `pieces`: joins a page that arrives in several requests;
+//! - `copying`: sends a shard's rows to its children in a reshard; `changes`: the log of what it must send again;
 //! - `gate`: pauses and stops the program;
 //! - `snapshot`, `pages`, `tables`: copy any database in pieces while it is in use.
 
 mod backup;
+mod changes;
+mod copying;
 mod gate;
 mod job;
 mod layout;
@@ -36,9 +39,10 @@ use crate::{
     command::{Body, Command, Step},
     dispatcher::DispatcherObject,
     files::{self, program::Files},
+    moved,
     platform::{ObjectName, ObjectPlatform, SocketId},
     reshard::Stage,
-    shard::Access,
+    shard::{Access, refuse_message},
     status::from_sql_error,
     storage,
 };
@@ -46,6 +50,7 @@ pub use backup::{SNAPSHOT_LIFETIME_MS, pause_ms_max};
 use gate::Gate;
 use job::Job;
 pub(crate) use layout::Layout;
+pub(crate) use pages::PAGE_ROWS;
 use pieces::Pieces;
 pub use takeover::{FINISH_AFTER_MS, GIVE_UP_AFTER_MS};
 
@@ -149,7 +154,14 @@ impl<P: ObjectPlatform> Host<P> {
     ///
     /// A publish can take long, so the platform must not wait for one message before it delivers the next.
     pub async fn message(&self, socket: SocketId, message: Bytes) -> Option<Status> {
-        if let Ok(running) = self.running()
+        let running = self.running();
+        if let Err(refusal) = &running
+            && moved::count_in(refusal).is_some()
+        {
+            refuse_message(&self.platform, socket, refusal.clone());
+            return None;
+        }
+        if let Ok(running) = running
             && let Program::Shard(shard) = &running.program
         {
             let bytes = message.len();
@@ -281,6 +293,7 @@ impl<P: ObjectPlatform> Host<P> {
             Some(_) => "failing",
             None if job.is_frozen() || self.is_switching(&job) => "paused",
             None if job.reshard().is_some_and(|reshard| reshard.stage.is_switched()) => "pruning",
+            None if job.is_copied() => "copying",
             None if job.is_backup() => "backing-up",
             None => "serving",
         };
@@ -318,14 +331,14 @@ impl<P: ObjectPlatform> Host<P> {
                 "the deployment is being restored from a backup",
             ));
         }
-        if job.is_stopped() {
-            return Err(Status::unavailable(
-                "this object is new, and a reshard is filling it",
-            ));
+        if let Some(reshard) = job.reshard().filter(|reshard| reshard.stage.is_stopped()) {
+            // A Worker may guess the new count already, and must find the old shards throughout the copy.
+            return Err(moved::to(reshard.plan.from));
         }
         let running = Rc::new(match self.open_program() {
-            // The triggers of a snapshot can block a migration. Serving matters more than the backup.
+            // The triggers of a snapshot can block a migration. Serving matters more than a backup or a reshard.
             Err(_) if job.is_backup() => self.discard_snapshot().and_then(|()| self.open_program())?,
+            Err(_) if job.is_copied() => self.spoil_copy().and_then(|()| self.open_program())?,
             opened => opened?,
         });
         self.running.replace(Some(Rc::clone(&running)));
@@ -334,9 +347,10 @@ impl<P: ObjectPlatform> Host<P> {
 
     fn open_program(&self) -> Result<Running<P>, Status> {
         let (gate, configuration) = (Gate::new(self.platform.clone()), Rc::clone(&self.configuration));
-        let access = match self.job()?.is_frozen() {
-            true => Access::Frozen,
-            false => Access::Full,
+        let access = match self.job()? {
+            job if job.is_frozen() => Access::Frozen,
+            job if job.is_copied() => Access::Copied,
+            _ => Access::Full,
         };
         let program = match self.name {
             ObjectName::Shard(index) => {
@@ -385,6 +399,11 @@ impl<P: ObjectPlatform> Host<P> {
         sql.transaction(|| change().and_then(|()| job.store(sql)))
             .map_err(from_sql_error)?;
         self.arm_takeover(&job);
+        if let Some(running) = &*self.running.borrow()
+            && let Program::Shard(shard) = &running.program
+        {
+            shard.set_copied(job.is_copied());
+        }
         self.job.replace(Some(job));
         Ok(())
     }

@@ -1,37 +1,31 @@
 //! An object's part in a [reshard](crate::reshard): runs one step, and stores the stage that it leads to. Start at `Host::reshard`.
 //!
-//! The rows travel as the pages of a backup, from a parent's snapshot straight to its children. A parent changes nothing before
-//! its switch, so until then the operator can give up.
+//! `copying` moves the rows. A parent gives none away before its switch, so until then the operator can give up.
 
 use std::{pin::pin, rc::Rc};
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
-use conclave_proto::conclave::internal::v1::{BackupCursor, BackupPage, DeploymentRecord};
+use conclave_proto::conclave::internal::v1::DeploymentRecord;
 use conclave_sql::SqlError;
-use futures_util::future::join_all;
 use prost::Message as _;
 
 use super::{
     Host, Layout, Program,
     job::{Job, Phase},
-    pages, snapshot, tables,
+    snapshot, tables,
 };
 use crate::{
-    SERVER_VERSION,
-    answer::{decode_message, decode_request},
+    answer::decode_request,
     command::Body,
     deployment_record,
     platform::{ObjectName, ObjectPlatform},
-    reshard::{self, Plan, Request, Response, Stage, Step},
+    reshard::{self, CatchUp, Plan, Request, Response, Stage, Step},
     routing::Routing,
     sequencer::allocator,
-    shard::{loan, prune, split},
+    shard::{loan, prune},
     status::from_sql_error,
 };
-
-/// The pages that one step sends. Each takes a call to every child, and Cloudflare allows 1,000 calls in one request.
-const STEP_PAGES: usize = 8;
 
 impl<P: ObjectPlatform> Host<P> {
     /// Runs a step. A step that the object has passed changes nothing.
@@ -39,28 +33,35 @@ impl<P: ObjectPlatform> Host<P> {
         let (Request { plan, step }, data) = reshard::decode(Body::decode(request)?)?;
         let (plan, sql) = (&plan, self.platform.sql());
         let stage = self.stage(plan)?;
-        // Also for a step that changes nothing: shard 0 may have sent its rows long before the others.
-        if stage.is_some() {
+        // Also for a step that changes nothing: shard 0 may have sent its rows long before the others. But in the pause only
+        // progress counts, so that a command which keeps failing cannot prolong it.
+        if stage.as_ref().is_some_and(|stage| !stage.is_frozen()) {
             self.renew_lease()?;
         }
         match (step, stage) {
             (Step::Join, None) => self.join(plan).await?,
-            (Step::Drain, Some(Stage::Frozen)) => self.drain().await?,
-            (Step::Snapshot, Some(Stage::Frozen)) => self.take_snapshot(plan)?,
-            (Step::Send, Some(Stage::Sending { .. })) => self.send(plan).await?,
+            (Step::Send, Some(Stage::Joined)) => self.take_snapshot(plan)?,
+            (Step::Send, Some(Stage::Sending { cursor, bytes })) => {
+                self.send_snapshot(plan, &cursor, bytes).await?
+            }
+            (Step::Send, Some(Stage::CatchingUp(progress))) => {
+                self.send_changes(plan, progress, Stage::CatchingUp).await?;
+            }
             (Step::Receive, Some(Stage::Receiving { pages })) => self.receive(plan, pages, data)?,
-            (Step::Switch { mark }, Some(Stage::Sent { .. } | Stage::Received)) => {
+            (Step::Freeze, Some(Stage::CatchingUp(progress))) => self.freeze(plan, progress)?,
+            (Step::Drain, Some(Stage::Frozen(_))) => self.drain().await?,
+            (Step::Flush, Some(Stage::Frozen(progress))) => self.flush(plan, progress).await?,
+            (Step::Switch { mark }, Some(Stage::Sent | Stage::Receiving { .. })) => {
                 self.switch(plan, data, mark)?
             }
-            (Step::Switch { mark }, Some(Stage::Frozen)) if self.name == ObjectName::Sequencer => {
+            (Step::Switch { mark }, Some(Stage::Joined)) if self.name == ObjectName::Sequencer => {
                 self.switch(plan, data, mark)?;
             }
             (Step::Prune, Some(Stage::Switched)) => self.prune(plan, prune::Cursor::default(), 0)?,
             (Step::Prune, Some(Stage::Pruning { cursor, deleted })) => self.prune(plan, cursor, deleted)?,
             (Step::Revoke, Some(Stage::Revoked)) => {}
-            (Step::Revoke, Some(stage)) if stage.is_frozen() => {
-                self.enter(plan, Stage::Revoked, &|| snapshot::discard(sql))?;
-                self.restart();
+            (Step::Revoke, Some(stage)) if !stage.is_switched() => {
+                self.give_up(Job::of_reshard(plan, Stage::Revoked))?;
             }
             (Step::Revoke, Some(_)) => {
                 return Err(Status::failed_precondition(format!(
@@ -70,9 +71,8 @@ impl<P: ObjectPlatform> Host<P> {
             }
             (Step::End, stage) => self.end(plan, stage)?,
 
-            (Step::Join | Step::Drain | Step::Snapshot | Step::Send, Some(stage))
+            (Step::Join | Step::Send | Step::Freeze | Step::Drain | Step::Flush, Some(stage))
                 if stage != Stage::Revoked => {}
-            (Step::Receive, Some(Stage::Received)) => {}
             (Step::Switch { .. } | Step::Prune, _) if self.shard_count() == Some(plan.to) => {}
             _ => return Err(ended()),
         }
@@ -93,7 +93,7 @@ impl<P: ObjectPlatform> Host<P> {
         record.ok_or_else(ended)
     }
 
-    /// Restarts an old object's program frozen, which ends the publishes under way as a crash does. Stops a new object.
+    /// Stops a new object. An old one goes on serving.
     async fn join(&self, plan: &Plan) -> Result<(), Status> {
         let job = self.job()?;
         job.check_no_reshard()?;
@@ -113,17 +113,22 @@ impl<P: ObjectPlatform> Host<P> {
         }
         if self.name != ObjectName::Shard(0) {
             let current = Layout::fetch(&self.platform).await?.reshard()?;
-            let is_joining = current.is_some_and(|first| first.plan == *plan && first.stage == Stage::Frozen);
+            let is_joining = current.is_some_and(|first| first.plan == *plan && first.stage == Stage::Joined);
             if !is_joining || self.job()? != job {
                 return Err(ended());
             }
         }
-        let stage = match self.name {
-            _ if is_old => Stage::Frozen,
-            ObjectName::Sequencer => Stage::Received,
-            _ => Stage::Receiving { pages: 0 },
-        };
-        self.enter(plan, stage, &|| Ok(()))?;
+        if is_old {
+            return self.enter(plan, Stage::Joined, &|| Ok(()));
+        }
+        self.enter(plan, Stage::Receiving { pages: 0 }, &|| Ok(()))?;
+        self.halt();
+        Ok(())
+    }
+
+    /// Restarts the program frozen, which ends the publishes under way as a crash does.
+    fn freeze(&self, plan: &Plan, progress: CatchUp) -> Result<(), Status> {
+        self.enter(plan, Stage::Frozen(progress), &|| Ok(()))?;
         self.halt();
         Ok(())
     }
@@ -136,79 +141,11 @@ impl<P: ObjectPlatform> Host<P> {
         running.gate.serve(0, pin!(Rc::clone(shard).drain())).await?
     }
 
-    fn take_snapshot(&self, plan: &Plan) -> Result<(), Status> {
-        let sql = self.platform.sql();
-        let stage = Stage::Sending {
-            cursor: Vec::new(),
-            bytes: 0,
-        };
-        let job = Job {
-            source: self.page_format()?,
-            ..Job::of_reshard(plan, stage)
-        };
-        self.advance(job, &|| snapshot::take(sql))
-    }
-
-    /// A child knows a repeated page by its number. So neither the tables nor the release that cuts the pages may change.
-    fn page_format(&self) -> Result<String, Status> {
-        let schema = tables::schema_hash(self.platform.sql()).map_err(from_sql_error)?;
-        Ok(format!("{SERVER_VERSION} {schema}"))
-    }
-
-    /// The cursor moves only when all children have a page. After a failure, the snapshot gives the same page again.
-    async fn send(&self, plan: &Plan) -> Result<(), Status> {
-        let sql = self.platform.sql();
-        if self.page_format()? != self.job()?.source {
-            return Err(Status::aborted(
-                "the deployment was upgraded during the reshard; run `abort-reshard`, and begin again",
-            ));
+    async fn flush(&self, plan: &Plan, progress: CatchUp) -> Result<(), Status> {
+        match self.send_changes(plan, progress, Stage::Frozen).await? {
+            true => Ok(()),
+            false => self.enter(plan, Stage::Sent, &|| Ok(())),
         }
-        for _ in 0..STEP_PAGES {
-            let before = self.stage(plan)?;
-            let Some(Stage::Sending { cursor, bytes }) = &before else {
-                break;
-            };
-            let mut cursor: BackupCursor = decode_message(&cursor[..])?;
-            let page = pages::read(sql, &mut cursor).map_err(from_sql_error)?;
-            let bytes = bytes + split::stored_bytes(&page);
-            let parts = split::split(sql, &page, plan, self.index()).map_err(from_sql_error)?;
-            let calls = parts.into_iter().map(|(child, part)| {
-                let data = part.encode_to_vec().into();
-                plan.run(&self.platform, ObjectName::Shard(child), Step::Receive, data)
-            });
-            join_all(calls)
-                .await
-                .into_iter()
-                .try_for_each(|sent| sent.map(drop))?;
-            // A repeat of this call, or the end of the reshard, may have come in between.
-            if self.stage(plan)? != before {
-                break;
-            }
-            let cursor = cursor.encode_to_vec();
-            let stage = match page.is_last {
-                true => Stage::Sent { bytes },
-                false => Stage::Sending { cursor, bytes },
-            };
-            self.enter(plan, stage, &|| Ok(()))?;
-        }
-        Ok(())
-    }
-
-    fn receive(&self, plan: &Plan, written: u64, data: Bytes) -> Result<(), Status> {
-        let page: BackupPage = decode_request(data)?;
-        if page.number < written {
-            return Ok(());
-        }
-        if page.number > written {
-            return Err(Status::data_loss(
-                "pages are missing; run `abort-reshard`, and begin again",
-            ));
-        }
-        let stage = match page.is_last {
-            true => Stage::Received,
-            false => Stage::Receiving { pages: written + 1 },
-        };
-        self.enter(plan, stage, &|| pages::write(self.platform.sql(), &page))
     }
 
     /// Stores the new deployment record, and restarts the program. That closes the streams, which know the old count.
@@ -265,10 +202,18 @@ impl<P: ObjectPlatform> Host<P> {
             Some(Stage::Pruned { .. } | Stage::Revoked) => self.advance(over, &|| Ok(())),
             Some(stage) if stage.is_switched() => Err(reshard::unfinished(plan, &stage)),
             Some(stage) if stage.is_stopped() => self.advance(over, &|| tables::drop_all(sql)),
-            Some(_) => self
-                .advance(over, &|| snapshot::discard(sql))
-                .map(|()| self.restart()),
+            Some(_) => self.give_up(over),
         }
+    }
+
+    /// Makes an old object serve as it did before the reshard, and stores `job`.
+    fn give_up(&self, job: Job) -> Result<(), Status> {
+        let was_frozen = self.job()?.is_frozen();
+        self.advance(job, &|| snapshot::discard(self.platform.sql()))?;
+        if was_frozen {
+            self.restart();
+        }
+        Ok(())
     }
 
     /// Whether publishes still wait for other objects to switch. Shard 0 begins to prune only when all have.
@@ -286,14 +231,14 @@ impl<P: ObjectPlatform> Host<P> {
     }
 
     /// `None` if the object has not joined this reshard, or has left it.
-    fn stage(&self, plan: &Plan) -> Result<Option<Stage>, Status> {
+    pub(super) fn stage(&self, plan: &Plan) -> Result<Option<Stage>, Status> {
         let job = self.job()?;
         let own = job.reshard().filter(|reshard| reshard.plan == *plan);
         Ok(own.map(|reshard| reshard.stage.clone()))
     }
 
     /// Runs `change` and stores `stage`, in one transaction.
-    fn enter(
+    pub(super) fn enter(
         &self,
         plan: &Plan,
         stage: Stage,
@@ -306,7 +251,7 @@ impl<P: ObjectPlatform> Host<P> {
         self.advance(job, change)
     }
 
-    const fn index(&self) -> u32 {
+    pub(super) const fn index(&self) -> u32 {
         match self.name {
             ObjectName::Shard(index) => index,
             _ => 0,

@@ -7,9 +7,9 @@ use conclave_sql::{Sql, SqlError};
 
 use super::tables::{self, Table, list, parameters, quote};
 
-/// Starts recording changes. Call it in a transaction.
-pub(super) fn take(sql: &impl Sql) -> Result<(), SqlError> {
-    for name in tables::copied(sql)? {
+/// Starts recording the changes of the tables `names`. Call it in a transaction.
+pub(super) fn take(sql: &impl Sql, names: Vec<String>) -> Result<(), SqlError> {
+    for name in names {
         for statement in recording(&Table::describe(sql, name)?) {
             sql.execute(&statement, &[])?;
         }
@@ -31,7 +31,7 @@ pub(super) fn discard(sql: &impl Sql) -> Result<(), SqlError> {
 
 /// Selects `expressions` from the first `limit` rows of the snapshot, in key order. They must begin with the key. With
 /// `is_continued`, the statement's parameters are the key to start after.
-pub(super) fn select(table: &Table, expressions: &str, is_continued: bool, limit: usize) -> String {
+pub(super) fn select(table: &Table, expressions: &str, is_continued: bool, limit: u32) -> String {
     let key = list("", table.key());
     let after = match is_continued {
         true => format!("AND ({key}) > ({})", parameters(table.key().len())),
@@ -46,11 +46,12 @@ pub(super) fn select(table: &Table, expressions: &str, is_continued: bool, limit
     )
 }
 
-fn shadow(table: &Table) -> String {
+/// The quoted name of the table's shadow.
+pub(super) fn shadow(table: &Table) -> String {
     quote(&format!("maintenance_{}", table.name))
 }
 
-/// The condition that the shadow has no entry for the key of `row`.
+/// The condition that the shadow has no entry for the key of `row`, except one that the [log](super::changes) has claimed.
 fn is_unchanged(table: &Table, row: &str) -> String {
     let (key, of_row) = (list("", table.key()), list(row, table.key()));
     format!(

@@ -53,6 +53,12 @@ impl Table {
     pub(super) fn key(&self) -> &[Column] {
         &self.columns[..self.key_length]
     }
+
+    /// An expression for the size of a row, with each column's name after `prefix`. It loads no large value.
+    pub(super) fn row_bytes(&self, prefix: &str) -> String {
+        let length = |column: &Column| format!("coalesce(length({prefix}{}), 0)", quote(&column.name));
+        self.columns.iter().map(length).collect::<Vec<_>>().join(" + ")
+    }
 }
 
 /// The names of the program's tables, in order.

@@ -14,13 +14,13 @@ use crate::{
     reshard::{Driver, Plan, Reshard, Stage},
 };
 
-/// The lease on a job that can only go forward, in milliseconds. It is also the pause between two attempts of the alarm. A takeover
-/// from a command that still runs does no harm.
+/// The lease on a job that clients wait for, or that can only go forward, in milliseconds. It is also the time between two attempts
+/// of the alarm. A takeover from a command that still runs does no harm.
 pub const FINISH_AFTER_MS: u64 = 5_000;
 
-/// The lease on a reshard that can still be given up, in milliseconds. Between two steps on shard 0, a command that still runs
-/// waits for other objects at most twice, for a minute each.
-pub const GIVE_UP_AFTER_MS: u64 = 180_000;
+/// The lease on a reshard that copies, in milliseconds. Clients lose nothing meanwhile, so the operator has time to continue a copy
+/// that has taken hours. But backups and expiry wait.
+pub const GIVE_UP_AFTER_MS: u64 = 60 * 60 * 1_000;
 
 /// What an object does when the lease on its job expires.
 enum Takeover<'a> {
@@ -30,6 +30,8 @@ enum Takeover<'a> {
     AbortReshard(&'a Plan),
     /// The reshard is given up, and some objects may not know it yet.
     FinishAbort(&'a Plan),
+    /// Switches if it can, and otherwise gives up.
+    EndPause(&'a Reshard),
     FinishReshard(&'a Reshard),
 }
 
@@ -47,6 +49,7 @@ impl<'a> Takeover<'a> {
             Phase::Resharding(reshard) if reshard.stage == Stage::Revoked => {
                 Some(Self::FinishAbort(&reshard.plan))
             }
+            Phase::Resharding(reshard) if reshard.stage.is_frozen() => Some(Self::EndPause(reshard)),
             Phase::Resharding(reshard) => Some(Self::AbortReshard(&reshard.plan)),
         }
     }
@@ -55,7 +58,9 @@ impl<'a> Takeover<'a> {
         match self {
             Self::DiscardSnapshot => SNAPSHOT_LIFETIME_MS,
             Self::AbortReshard(_) => GIVE_UP_AFTER_MS,
-            Self::FinishRestore(_) | Self::FinishAbort(_) | Self::FinishReshard(_) => FINISH_AFTER_MS,
+            Self::FinishRestore(_) | Self::FinishAbort(_) | Self::EndPause(_) | Self::FinishReshard(_) => {
+                FINISH_AFTER_MS
+            }
         }
     }
 }
@@ -116,6 +121,14 @@ impl<P: ObjectPlatform> Host<P> {
             Takeover::FinishRestore(others) => self.start_after(&job.id, others).await,
             Takeover::AbortReshard(plan) | Takeover::FinishAbort(plan) => {
                 Driver::new(&self.platform, plan).abort().await
+            }
+            Takeover::EndPause(Reshard { plan, stage }) => {
+                let driver = Driver::new(&self.platform, plan);
+                let result = driver.advance(stage).await.map(drop);
+                if result.is_err() && self.job()?.is_frozen() {
+                    driver.abort().await?;
+                }
+                result
             }
             Takeover::FinishReshard(Reshard { plan, stage }) => {
                 Driver::new(&self.platform, plan).advance(stage).await.map(drop)

@@ -1,13 +1,15 @@
 //! The stages and steps of a *reshard*, which multiplies the number of shards (docs/decisions/0083-reshard.md).
 //!
-//! A topic's shard is its slot modulo the count. So each new shard takes its rows from one old shard, its *parent*.
+//! A topic's shard is its slot modulo the count. So each new shard takes its rows from one old shard, its *parent*. A parent
+//! sends them while it serves, and then what has changed meanwhile. Publishes pause only for the last changes.
 //!
-//! - `driver` orders the steps. Start there;
+//! - `driver` orders the steps. Start there; `backlog` says when the pause may begin;
 //! - `backend::reshard` runs the driver for the operator, and `host::takeover` when the operator's command has died;
-//! - `host::reshard` runs a step on one object, and stores the object's stage;
+//! - `host::reshard` runs a step on one object, and stores the object's stage; `host::copying` moves the rows;
 //! - `shard::split` decides where a row goes, and `shard::prune` deletes it from the parent;
 //! - `shard::archiving::loan` lets a new shard read archived bodies where they are.
 
+mod backlog;
 mod driver;
 
 use bytes::Bytes;
@@ -20,6 +22,7 @@ use crate::{
     platform::{ObjectName, Platform},
     shard::prune,
 };
+pub(crate) use backlog::Backlog;
 pub(crate) use driver::{Driver, Progress};
 
 /// The most shards that a reshard leads to. A stream has a connection to each shard that has one of its topics.
@@ -28,8 +31,10 @@ pub const RESHARD_COUNT_MAX: u32 = 64;
 /// The method of an object that takes a [`Request`] and returns a [`Response`].
 pub(crate) const METHOD: &str = "reshard";
 
-/// How long an object may take for one step, in milliseconds.
-const STEP_DEADLINE_MS: u32 = 60_000;
+/// How long an object may take for one step, in milliseconds. An object that hangs prolongs the pause by this much.
+const STEP_DEADLINE_MS: u32 = 15_000;
+/// The same for a step that may drop whole tables.
+const DROP_DEADLINE_MS: u32 = 60_000;
 
 /// One attempt to go from one shard count to a multiple of it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -74,23 +79,29 @@ impl Plan {
     ) -> Result<(Response, Bytes), Status> {
         let plan = self.clone();
         let request = encode(&Request { plan, step }, data).encode();
-        decode(command::call(platform, object, METHOD, request, STEP_DEADLINE_MS).await?)
+        let deadline_ms = match step {
+            Step::Revoke | Step::End => DROP_DEADLINE_MS,
+            _ => STEP_DEADLINE_MS,
+        };
+        decode(command::call(platform, object, METHOD, request, deadline_ms).await?)
     }
 }
 
 /// How far one object is. It is stored, so every stage survives a restart.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Stage {
-    /// An old object. A shard serves reads, and refuses writes.
-    Frozen,
-    /// A frozen shard sends its snapshot, from the encoded `BackupCursor` on. `bytes` estimates the storage that it has read.
+    /// An old object. It serves, and takes no other job.
+    Joined,
+    /// A parent sends its snapshot, from the encoded `BackupCursor` on. `bytes` estimates the storage that it has read.
     Sending { cursor: Vec<u8>, bytes: u64 },
-    /// Its children have all their rows.
-    Sent { bytes: u64 },
+    /// It sends the rows that have changed since the snapshot.
+    CatchingUp(CatchUp),
+    /// It serves reads, refuses writes, and sends the last changes.
+    Frozen(CatchUp),
+    /// It is still frozen, and its children have all their rows.
+    Sent,
     /// A new object. Its program is stopped, and this many pages have arrived.
     Receiving { pages: u64 },
-    /// It has all its rows, and is still stopped.
-    Received,
     /// Only shard 0: the reshard is given up, and some objects may not know it yet. It serves writes again, so that a new
     /// object that fails cannot prolong the pause.
     Revoked,
@@ -102,10 +113,20 @@ pub(crate) enum Stage {
     Pruned { deleted: u64 },
 }
 
+/// How far a parent is with the changes since its snapshot.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct CatchUp {
+    /// The number of its next page.
+    pub(crate) page: u64,
+    /// Estimates the storage of the snapshot.
+    pub(crate) bytes: u64,
+    pub(crate) backlog: Backlog,
+}
+
 impl Stage {
     /// Whether the object is new, and serves nothing yet.
     pub(crate) const fn is_stopped(&self) -> bool {
-        matches!(self, Self::Receiving { .. } | Self::Received)
+        matches!(self, Self::Receiving { .. })
     }
 
     /// Whether the object serves under the new count.
@@ -113,9 +134,14 @@ impl Stage {
         matches!(self, Self::Switched | Self::Pruning { .. } | Self::Pruned { .. })
     }
 
-    /// Whether the object's rows are being copied, and so must not change.
+    /// Whether the object is a parent that sends its rows, and still serves every call.
+    pub(crate) const fn is_copied(&self) -> bool {
+        matches!(self, Self::Sending { .. } | Self::CatchingUp(_))
+    }
+
+    /// Whether the object refuses writes.
     pub(crate) const fn is_frozen(&self) -> bool {
-        matches!(self, Self::Frozen | Self::Sending { .. } | Self::Sent { .. })
+        matches!(self, Self::Frozen(_) | Self::Sent)
     }
 }
 
@@ -129,16 +155,18 @@ pub(crate) struct Reshard {
 /// What an object is asked to do, in the order of a reshard. Each step is safe to repeat, and to arrive late.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Step {
-    /// Freezes an old object, and stops a new one.
+    /// The object enters the reshard. A new one stops.
     Join,
-    /// An old shard finishes the publishes that it has decided.
-    Drain,
-    /// An old shard takes a snapshot.
-    Snapshot,
-    /// An old shard sends some pages to its children.
+    /// A parent takes its snapshot, or sends its children the next page.
     Send,
-    /// A new shard writes the `BackupPage` in the request's data.
+    /// A new shard writes the page in the request's data.
     Receive,
+    /// A parent that has sent its snapshot refuses writes.
+    Freeze,
+    /// A frozen parent finishes the publishes that it has decided.
+    Drain,
+    /// After all parents have drained: a parent sends its next page, or finds that none is left.
+    Flush,
     /// The object serves under the new count. The data is shard 0's new deployment record, and `mark` is its high-water mark.
     /// Shard 0 itself needs neither, and returns both.
     Switch { mark: u64 },

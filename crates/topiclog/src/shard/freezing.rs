@@ -1,4 +1,4 @@
-//! Keeps a shard's topics unchanged while a [reshard](crate::reshard) copies them. Reads and streams go on.
+//! Limits what a shard may change during a [reshard](crate::reshard). Reads and streams always go on.
 
 use std::rc::Rc;
 
@@ -7,10 +7,13 @@ use conclave_grpc_web::Status;
 use super::Shard;
 use crate::platform::ObjectPlatform;
 
-/// What a shard serves in one run.
+/// What a shard may do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Access {
     Full,
+    /// Its rows are being copied, and it serves every call. Expiry and compaction rest, so that fewer changes must follow the copy.
+    Copied,
+    /// It also refuses writes. Only a new run can be frozen, because that has no publish under way.
     Frozen,
 }
 
@@ -32,7 +35,7 @@ const WHILE_FROZEN: [&str; 12] = [
 
 impl Access {
     pub(super) fn check(self, method: &str) -> Result<(), Status> {
-        match self == Self::Full || WHILE_FROZEN.contains(&method) {
+        match self != Self::Frozen || WHILE_FROZEN.contains(&method) {
             true => Ok(()),
             false => Err(Status::unavailable(
                 "the deployment is getting more shards, and stores nothing meanwhile; try again",
@@ -42,6 +45,24 @@ impl Access {
 }
 
 impl<P: ObjectPlatform> Shard<P> {
+    /// Lets expiry and compaction rest for a copy, or resumes them. No client notices either. A frozen run stays frozen.
+    pub(crate) fn set_copied(&self, is_copied: bool) {
+        match (self.access.get(), is_copied) {
+            (Access::Full, true) => self.access.set(Access::Copied),
+            (Access::Copied, false) => {
+                self.access.set(Access::Full);
+                self.arm_retention();
+                self.arm_archiving();
+            }
+            _ => {}
+        }
+    }
+
+    /// Whether expiry and compaction may run.
+    pub(super) fn may_clean_up(&self) -> bool {
+        self.access.get() == Access::Full
+    }
+
     /// Applies this shard's decisions everywhere. It was opened frozen, so it decides no more.
     pub(crate) async fn drain(self: Rc<Self>) -> Result<(), Status> {
         self.deployment_record.ensure().await?;

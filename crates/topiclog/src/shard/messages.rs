@@ -42,9 +42,10 @@ impl<P: ObjectPlatform> Shard<P> {
                 return None;
             }
         };
-        // A failure makes the session end the stream.
-        let outgoing = answer.unwrap_or_else(|failure| Outgoing::Failure(answer::to_failure(failure)));
-        send(&self.platform, socket, outgoing);
+        match answer {
+            Ok(outgoing) => send(&self.platform, socket, outgoing),
+            Err(failure) => refuse_message(&self.platform, socket, failure),
+        }
         None
     }
 
@@ -56,4 +57,9 @@ impl<P: ObjectPlatform> Shard<P> {
         send(&self.platform, socket, Outgoing::Stored(Stored { id, answer }));
         failure
     }
+}
+
+/// Answers a message with a failure, which makes the session end the stream.
+pub(crate) fn refuse_message(platform: &impl ObjectPlatform, socket: SocketId, failure: Status) {
+    send(platform, socket, Outgoing::Failure(answer::to_failure(failure)));
 }

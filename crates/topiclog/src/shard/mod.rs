@@ -54,7 +54,7 @@ mod times;
 mod topic_filter;
 mod usage;
 
-use std::rc::Rc;
+use std::{cell::Cell, rc::Rc};
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
@@ -78,6 +78,7 @@ use crate::{
 };
 pub(crate) use archiving::loan;
 pub(crate) use freezing::Access;
+pub(crate) use messages::refuse_message;
 
 pub(crate) use schema::SCHEMA;
 
@@ -86,7 +87,7 @@ pub(crate) use schema::SCHEMA;
 pub struct Shard<P: ObjectPlatform> {
     platform: P,
     index: u32,
-    access: Access,
+    access: Cell<Access>,
     configuration: Rc<Configuration>,
     deployment_record: DeploymentRecordStore<P>,
     ids: ids::Ids<P>,
@@ -145,7 +146,7 @@ impl<P: ObjectPlatform> Shard<P> {
             ),
             platform,
             index,
-            access,
+            access: Cell::new(access),
             configuration,
             deployment_record,
         }))
@@ -179,7 +180,7 @@ impl<P: ObjectPlatform> Shard<P> {
     async fn dispatch(self: &Rc<Self>, method: &str, request: Bytes) -> Result<Encoded, Status> {
         self.deployment_record.check_count(&request).await?;
         self.commit.check()?;
-        self.access.check(method)?;
+        self.access.get().check(method)?;
         self.recover_at_first_touch();
         self.keep_armed();
         Ok(match method {

@@ -38,7 +38,7 @@ impl<P: ObjectPlatform> Shard<P> {
     /// Runs a command of the operator.
     pub(crate) fn operate(&self, command: &Command) -> Result<Body, Status> {
         if matches!(command, Command::DeleteTopic { .. }) {
-            self.access.check("delete-topic")?;
+            self.access.get().check("delete-topic")?;
         }
         run(self.platform.sql(), command).inspect(|_| self.arm_archiving())
     }

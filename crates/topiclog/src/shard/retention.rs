@@ -205,7 +205,7 @@ impl<P: ObjectPlatform> Shard<P> {
             .retention
             .due_ms()
             .is_some_and(|due| due <= now_ns / NS_PER_MS);
-        if !is_due {
+        if !is_due || !self.may_clean_up() {
             self.arm_retention();
             return;
         }
@@ -226,6 +226,9 @@ impl<P: ObjectPlatform> Shard<P> {
     }
 
     pub(super) fn arm_retention(&self) {
+        if !self.may_clean_up() {
+            return;
+        }
         // Commits have no stored expiry, so a pass runs every day while idle groups can end.
         let tomorrow_ms = self.platform.now_ns() / NS_PER_MS + PASS_INTERVAL_MS;
         if self.idle_group_ns().is_some() && self.retention.due_ms().is_none_or(|due| due > tomorrow_ms) {

@@ -53,6 +53,14 @@ pub(super) const DESTINATIONS: [(&str, Destination); 20] = [
 /// What a row takes on disk beyond its values, mostly for an envelope's two indexes, in bytes.
 const ROW_OVERHEAD_BYTES: u64 = 60;
 
+/// The names of the tables whose rows the children get.
+pub(crate) fn copied_tables() -> Vec<String> {
+    let copied = DESTINATIONS
+        .iter()
+        .filter(|(_, destination)| *destination != Destination::Parent);
+    copied.map(|(table, _)| (*table).to_owned()).collect()
+}
+
 /// Splits a page of `parent` into one page for each of its children. Each has the page's number and statements.
 pub(crate) fn split(
     sql: &impl Sql,
@@ -62,7 +70,6 @@ pub(crate) fn split(
 ) -> Result<BTreeMap<u32, BackupPage>, SqlError> {
     let empty = BackupPage {
         number: page.number,
-        is_last: page.is_last,
         tables: page.tables.clone(),
         triggers: page.triggers.clone(),
         ..BackupPage::default()

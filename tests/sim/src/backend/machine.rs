@@ -68,8 +68,9 @@ impl Platform for Machine {
 
     async fn delay(&self, milliseconds: u32) {
         assert!(
-            (1..=64).any(|shards| milliseconds == conclave_topiclog::host::pause_ms_max(shards)),
-            "an object's only timer ends the pause of a backup"
+            (1..=64).any(|shards| milliseconds == conclave_topiclog::host::pause_ms_max(shards))
+                || self.object.name == ObjectName::Shard(0) && self.world.has_resharded.get(),
+            "an object's only timers end the pause of a backup, and a rest in a reshard that it has taken over"
         );
         self.world.sleep_ms(milliseconds.into()).await;
     }

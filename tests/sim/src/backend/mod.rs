@@ -38,6 +38,7 @@ mod reshard;
 mod run;
 mod script;
 pub mod scripted;
+mod shares;
 pub mod signer;
 pub mod simulation;
 mod sockets;

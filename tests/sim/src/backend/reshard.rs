@@ -1,67 +1,133 @@
 //! An operator who reshards twice while the clients work, and sometimes gives up or runs the command in two places. In half of the
-//! reshards, the command is never run again once shard 0 has switched.
+//! reshards, the command is not run again once the pause has begun, unless the deployment gives up.
 //!
-//! The usual checkers notice a lost, repeated or reordered envelope. No client can notice a row that stays on the wrong shard, so
-//! `flaws` reads the disks.
+//! The usual checkers notice a lost, repeated or reordered envelope, and [`shares`] checks the disks.
 
-use std::rc::Rc;
+use std::{cell::Cell, rc::Rc};
 
-use conclave_topiclog::{command::Command, platform::ObjectName, routing::Routing};
-use serde_json::Value;
+use conclave_topiclog::{command::Command, platform::ObjectName};
+use futures_util::future::join3;
+use serde_json::{Value, json};
 
-use super::{edge::Edge, world::World};
+use super::{
+    client::Client,
+    edge::Edge,
+    envelopes::Destination,
+    shares,
+    workload::{self, Plan},
+    world::World,
+};
 
 /// The shard counts that a seed may start with. Each can grow fourfold twice.
 pub(super) const FIRST_COUNTS: [u32; 4] = [1, 1, 2, 3];
+/// The sizes that a seed's pages may have, in rows. They are small, so that a few hundred rows need many.
+pub(super) const PAGE_ROWS: [u32; 4] = [5, 10, 20, 50];
 
-/// Runs until both reshards are done, and returns the last count.
-pub(super) async fn run(world: Rc<World>, edges: Rc<Vec<Edge>>) -> u32 {
+/// The most operations of each client that accompanies a reshard.
+const OPERATIONS_MAX: usize = 40;
+
+/// Runs until both reshards are done. The other clients may have finished by then, so two more write during each.
+pub(super) async fn run(client: Client, plan: Rc<Plan>) {
+    let world = &client.world;
     let mut count = world.configuration().shard_count;
     for _ in 0..2 {
-        world.sleep_ms(world.random.between(200, 6_000)).await;
+        world.sleep_ms(world.random.between(200, 3_000)).await;
         count *= *world.random.pick(&[2, 2, 4]);
-        let reshard = Command::Reshard {
-            shards: count,
-            id: None,
+        let is_done = Cell::new(false);
+        let operator = async {
+            reshard(world, &client.edges, count).await;
+            is_done.set(true);
         };
-        world.note(format!("the operator reshards to {count}"));
-        let dies = world.random.chance(500);
-        while send(&world, &edges, reshard.clone()).await["stage"] != "done" {
-            if dies && send(&world, &edges, Command::Status).await["shards"] == count {
-                world.note("the operator's command dies");
-                wait_for_end(&world, &edges).await;
-                break;
+        let writer = async {
+            for _ in (0..OPERATIONS_MAX).take_while(|_| !is_done.get()) {
+                world.sleep_ms(world.random.between(0, 600)).await;
+                workload::run(client.clone(), Rc::clone(&plan), 1).await;
             }
-            if world.are_faults_on() && world.random.chance(200) {
-                let command = world
-                    .random
-                    .pick(&[Command::AbortReshard, reshard.clone()])
-                    .clone();
-                let (other, edges) = (Rc::clone(&world), Rc::clone(&edges));
-                world
-                    .executor
-                    .spawn(async move { drop(send(&other, &edges, command).await) });
-            }
-            world.sleep_ms(world.random.between(0, 300)).await;
-        }
+        };
+        join3(operator, writer, delete_and_publish_again(&client, &is_done)).await;
     }
-    count
+    client
+        .history
+        .borrow_mut()
+        .unended
+        .extend(shares::flaws(world, count));
+}
+
+/// Makes rows vanish, and return under new ids. It has its own topics and history, because the checkers expect whole logs.
+async fn delete_and_publish_again(client: &Client, is_done: &Cell<bool>) {
+    let client = Client {
+        history: Rc::default(),
+        ..client.clone()
+    };
+    let (world, plan) = (&client.world, Plan::draw(&client.world.random, None));
+    for _ in (0..OPERATIONS_MAX).take_while(|_| !is_done.get()) {
+        world.sleep_ms(world.random.between(0, 1_000)).await;
+        let group = Destination::Group([world.random.below(3) as u8; 16]);
+        if world.random.chance(400) {
+            let fields = json!({ "topic": hex::encode(group.topic()) });
+            let command = Command::parse("delete-topic", &fields.into()).expect("a command");
+            send(world, &client.edges, command).await;
+        }
+        let envelopes = (0..world.random.between(1, 5)).map(|number| (group, group.envelope(number, false)));
+        let _ = client
+            .try_publish(&plan.prepare(&client, envelopes.collect(), None))
+            .await;
+    }
+}
+
+async fn reshard(world: &Rc<World>, edges: &Rc<Vec<Edge>>, shards: u32) {
+    let reshard = Command::Reshard {
+        shards,
+        id: None,
+        accepts_pause: false,
+    };
+    world.note(format!("the operator reshards to {shards}"));
+    let dies = world.random.chance(500);
+    while send(world, edges, reshard.clone()).await["stage"] != "done" {
+        if dies
+            && matches!(
+                first_state(world, edges).await.as_str(),
+                Some("paused" | "pruning")
+            )
+        {
+            world.note("the operator's command dies");
+            wait_for_end(world, edges).await;
+        } else if world.are_faults_on() && world.random.chance(200) {
+            let command = match world.random.chance(200) {
+                true => Command::AbortReshard,
+                false => reshard.clone(),
+            };
+            let (other, edges) = (Rc::clone(world), Rc::clone(edges));
+            world
+                .executor
+                .spawn(async move { drop(send(&other, &edges, command).await) });
+        }
+        world.sleep_ms(world.random.between(0, 300)).await;
+    }
+}
+
+/// The state of shard 0, or null after any failure.
+async fn first_state(world: &World, edges: &[Edge]) -> Value {
+    let status = send(world, edges, Command::Status).await;
+    let mut objects = status["objects"].as_array().into_iter().flatten();
+    objects
+        .find(|object| object["name"] == "shard-0")
+        .map_or(Value::Null, |first| first["state"].clone())
 }
 
 /// Only watches. The simulation fails if this never returns.
 async fn wait_for_end(world: &Rc<World>, edges: &[Edge]) {
-    let is_out = |object: &Value| object["name"] == "shard-0" && object["state"] == "serving";
     loop {
         world.sleep_ms(2_000).await;
         if !world.are_faults_on() {
             // A simulated alarm misses a forward jump of the clock, and could otherwise be late by all of it.
             world.object(ObjectName::Shard(0)).hear_of_skipped_time(world);
         }
-        let status = send(world, edges, Command::Status).await;
-        if status["objects"]
-            .as_array()
-            .is_some_and(|objects| objects.iter().any(is_out))
-        {
+        // After the deployment has given up, a second command may begin again.
+        if matches!(
+            first_state(world, edges).await.as_str(),
+            Some("serving" | "copying")
+        ) {
             return;
         }
     }
@@ -78,22 +144,4 @@ async fn send(world: &World, edges: &[Edge], command: Command) -> Value {
         answer.as_ref().map(|body| body.fields.to_string())
     ));
     answer.map_or(Value::Null, |body| body.fields)
-}
-
-/// Describes the rows that a shard has although `shard_count` gives them to another.
-pub(super) fn flaws(world: &World, shard_count: u32) -> Vec<String> {
-    let keys = "SELECT topic FROM topic UNION ALL SELECT key FROM claim UNION ALL SELECT key FROM association \
-         UNION ALL SELECT topic FROM push_topic";
-    let orphans = "SELECT seq FROM envelope WHERE topic_id NOT IN (SELECT id FROM topic)";
-    let (routing, mut flaws) = (Routing::initial(shard_count), Vec::new());
-    for shard in 0..shard_count {
-        let disk = &world.object(ObjectName::Shard(shard)).disk;
-        let is_foreign = |row: &conclave_sql::Row| routing.shard_of(&row.blob(0).expect("a key")) != shard;
-        if disk.read(keys).iter().any(is_foreign) || !disk.read(orphans).is_empty() {
-            flaws.push(format!(
-                "shard {shard} of {shard_count} has rows of another shard"
-            ));
-        }
-    }
-    flaws
 }

@@ -201,7 +201,7 @@ impl Deployment {
 
     /// Describes the shards that have rows which `shard_count` gives to another.
     pub fn reshard_flaws(&self, shard_count: u32) -> Vec<String> {
-        super::reshard::flaws(&self.world, shard_count)
+        super::shares::flaws(&self.world, shard_count)
     }
 
     /// Whether the object is in memory.

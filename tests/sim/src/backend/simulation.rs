@@ -124,6 +124,9 @@ fn run(seed: u64, options: &Options) -> Outcome {
         shard_count: options.shards.unwrap_or(shard_count),
         ..Configuration::default()
     };
+    if reshards {
+        configuration.reshard_page_rows = *random.pick(&reshard::PAGE_ROWS);
+    }
     if is_short {
         configuration.limits.max_envelope_bytes = 500;
         configuration.limits.max_response_bytes = SHORT_RESPONSE_BYTES;
@@ -212,12 +215,13 @@ impl Scenario {
         }
         let running = Rc::new(Cell::new(0_usize));
         if self.reshards {
-            let (operator, running) = (self.client(0), Rc::clone(&running));
+            let (work, running) = (
+                reshard::run(self.client(0), Rc::clone(&self.plan)),
+                Rc::clone(&running),
+            );
             running.set(1);
             world.executor.spawn(async move {
-                let count = reshard::run(Rc::clone(&operator.world), operator.edges).await;
-                let flaws = reshard::flaws(&operator.world, count);
-                operator.history.borrow_mut().unended.extend(flaws);
+                work.await;
                 running.set(running.get() - 1);
             });
         }
@@ -256,7 +260,8 @@ impl Scenario {
             .executor
             .spawn(workload::watch(watcher, Rc::clone(&self.plan)));
         let are_done = || running.get() == 0;
-        self.run_for(FAULTS_MS_MAX, are_done);
+        // Each reshard gets its own time under faults.
+        self.run_for(FAULTS_MS_MAX * if self.reshards { 3 } else { 1 }, are_done);
         stop_faults(&self.world, &self.edges);
         if !self.run_for(SETTLE_MS_MAX, are_done) {
             self.complain(format!("{} clients still wait for an answer", running.get()));

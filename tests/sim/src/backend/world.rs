@@ -37,6 +37,8 @@ pub(super) struct World {
     pub(super) configuration: RefCell<Rc<Configuration>>,
     /// The count that a client last heard when it called a shard directly.
     pub(super) shard_count: Cell<u32>,
+    /// Whether any object has received a step of a reshard.
+    pub(super) has_resharded: Cell<bool>,
     pub(super) bucket: SimulatedBucket,
     pub(super) receivers: Receivers,
     pub(super) script: Script,
@@ -72,6 +74,7 @@ impl World {
             random,
             shard_count: Cell::new(configuration.shard_count),
             configuration: RefCell::new(Rc::new(configuration)),
+            has_resharded: Cell::default(),
             bucket: SimulatedBucket::default(),
             receivers: Receivers::default(),
             script: Script::default(),
@@ -245,6 +248,10 @@ impl World {
         if self.strikes(Fault::Lose) || self.is_deaf(to, method) {
             self.note(format!("{method} to {to:?} is lost"));
             return None;
+        }
+        if method == "reshard" {
+            self.has_resharded.set(true);
+            super::shares::check_before_switch(self, &request);
         }
         let answer = self.run_call(to, method, request).await?;
         if method == "allocate" && self.strikes(Fault::Ambush) {

@@ -31,6 +31,8 @@ mod query;
 mod quotas;
 mod recipients;
 mod reshard;
+mod reshard_copy;
+mod reshard_faults;
 mod restore;
 mod retention;
 mod services;

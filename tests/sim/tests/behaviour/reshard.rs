@@ -1,13 +1,9 @@
-//! Tests that a reshard changes nothing that a client can see, wherever it breaks off.
+//! Tests that a reshard changes nothing that a client can see.
 
 use conclave_grpc_web::{Code, Status};
 use conclave_identity::building::{Account, Signer as _, Step};
 use conclave_proto::xmtp::backend::v1::{ClientEnvelope, ServerEnvelope, publish_error::Reason};
-use conclave_topiclog::{
-    host::{FINISH_AFTER_MS, GIVE_UP_AFTER_MS},
-    platform::ObjectName,
-    routing::Routing,
-};
+use conclave_topiclog::{platform::ObjectName, routing::Routing};
 use serde_json::{Value, json};
 
 use super::{
@@ -19,43 +15,29 @@ use super::{
 };
 
 /// Enough groups to have one on each of four shards.
-const GROUPS: u32 = 12;
-
-/// Enough for shard 0 to switch the others, to prune a small deployment, and to end the reshard.
-const FINISH_MS: u64 = 4 * FINISH_AFTER_MS;
+pub(crate) const GROUPS: u32 = 12;
 
 impl World {
     /// Repeats the command until it reports `stage`.
-    fn reshard_until(&self, shards: u32, stage: &str) -> Result<(), Status> {
+    pub(crate) fn reshard_until(&self, shards: u32, stage: &str) -> Result<(), Status> {
         while self.operate("reshard", &json!({ "shards": shards }))?["stage"] != stage {}
         Ok(())
     }
 
     #[track_caller]
-    fn reshard(&self, shards: u32) {
+    pub(crate) fn reshard(&self, shards: u32) {
         self.reshard_until(shards, "done").expect("resharded");
         assert_eq!(self.status().shard_count, shards);
         assert_eq!(self.reshard_flaws(shards), [""; 0]);
     }
 
-    fn abort_reshard(&self) -> Result<Value, Status> {
+    pub(crate) fn abort_reshard(&self) -> Result<Value, Status> {
         self.operate("abort-reshard", &Value::Null)
-    }
-
-    /// Ends every object's run, as when the runtime is killed, and mends the network.
-    fn kill_runtime(&self) {
-        self.redeploy((*self.configuration()).clone());
-        self.without_faults();
-    }
-
-    fn stored_shard_count(&self) -> u32 {
-        let status = self.operate("status", &Value::Null).expect("a status");
-        serde_json::from_value(status["shards"].clone()).expect("a count")
     }
 
     /// Asserts that each group has `count` envelopes and takes another, and that no object is left in a reshard.
     #[track_caller]
-    fn assert_settled(&self, shards: u32, count: usize, case: &str) {
+    pub(crate) fn assert_settled(&self, shards: u32, count: usize, case: &str) {
         let status = self.operate("status", &Value::Null).expect("a status");
         let objects = status["objects"].as_array().expect("objects");
         let is_settled =
@@ -69,12 +51,21 @@ impl World {
         assert!(every_log(self).iter().all(|log| log.len() == count + 1), "{case}");
     }
 
-    /// Loses every step of a reshard after the first `delivered`.
-    fn break_off_after(&self, delivered: usize) {
-        let mut calls = 0;
-        self.on_call(move |_, method| {
-            calls += usize::from(method == "reshard");
-            match calls > delivered && method == "reshard" {
+    /// Runs a reshard whose command dies when all parents are frozen.
+    pub(crate) fn pause(&self, shards: u32) {
+        self.reshard_until(shards, "catching-up").expect("copied");
+        // Shard 0's next steps are `Send`, `Freeze` and `Drain`.
+        self.lose_steps(SHARD, 3);
+        assert_eq!(code(self.reshard_until(shards, "done")), Code::Unavailable);
+        self.without_faults();
+    }
+
+    /// Loses every call to `object` from the step with this `number` on. It counts the steps of shard 0, from 1.
+    pub(crate) fn lose_steps(&self, object: ObjectName, number: usize) {
+        let mut steps = 0;
+        self.on_call(move |to, method| {
+            steps += usize::from(to == SHARD && method == "reshard");
+            match to == object && steps >= number {
                 true => CallFate::LoseRequest,
                 false => CallFate::Answer,
             }
@@ -82,11 +73,11 @@ impl World {
     }
 }
 
-fn to_every_group(text: &str) -> Vec<ClientEnvelope> {
+pub(crate) fn to_every_group(text: &str) -> Vec<ClientEnvelope> {
     (0..GROUPS).map(|n| message(&group(n), text)).collect()
 }
 
-fn every_log(world: &World) -> Vec<Vec<ServerEnvelope>> {
+pub(crate) fn every_log(world: &World) -> Vec<Vec<ServerEnvelope>> {
     (0..GROUPS)
         .map(|n| world.read_all(&group_topic(&group(n))))
         .collect()
@@ -180,7 +171,7 @@ fn the_pause_refuses_writes_serves_reads_and_ends_the_streams_of_the_old_count()
     world.publish(to_every_group("before")).expect("published");
     let (before, topic) = (every_log(&world), group_topic(&group(0)));
     let (backup, recipient) = (world.back_up(), world.webhook(1, &topic));
-    world.reshard_until(4, "copying").expect("paused");
+    world.pause(4);
     world.redeploy((*world.configuration()).clone());
     assert_eq!(code(world.publish(to_every_group("paused"))), Code::Unavailable);
     assert_eq!(
@@ -220,135 +211,6 @@ fn a_publish_across_shards_that_was_decided_before_the_pause_arrives_whole() {
     assert!(every_log(&world).iter().all(|log| log.len() == 1));
 }
 
-/// A deployment of two shards in which shard 0 has switched to four, and shard 3 has not.
-fn half_switched() -> World {
-    let world = World::new(2);
-    world.publish(to_every_group("before")).expect("published");
-    world.reshard_until(4, "copying").expect("paused");
-    // Shard 0's next two steps are `Send` and `Switch`.
-    let mut calls = 0;
-    world.on_call(move |to, method| {
-        calls += usize::from(to == SHARD && method == "reshard");
-        match to == ObjectName::Shard(3) && calls >= 2 {
-            true => CallFate::LoseRequest,
-            false => CallFate::Answer,
-        }
-    });
-    assert!(world.reshard_until(4, "done").is_err());
-    assert_eq!(world.stored_shard_count(), 4);
-    world
-}
-
-#[test]
-fn the_deployment_finishes_although_its_own_attempt_dies_at_any_call() {
-    for delivered in 0..16 {
-        let world = half_switched();
-        world.break_off_after(delivered);
-        world.advance_ms(2 * FINISH_AFTER_MS);
-        world.kill_runtime();
-        world.advance_ms(FINISH_MS);
-        world.assert_settled(4, 1, &format!("after {delivered} calls"));
-    }
-}
-
-#[test]
-fn the_deployment_keeps_trying_while_a_new_shard_does_not_answer() {
-    let world = half_switched();
-    world.advance_ms(600_000);
-    let attempts = world.calls(ObjectName::Shard(3), "reshard") as u64;
-    assert!(
-        (2..=2 * 600_000 / FINISH_AFTER_MS).contains(&attempts),
-        "{attempts}"
-    );
-    world.kill_runtime();
-    world.advance_ms(FINISH_MS);
-    world.assert_settled(4, 1, "the shard is back");
-}
-
-#[test]
-fn a_clock_that_goes_back_delays_the_end_only_until_the_next_call() {
-    let world = half_switched();
-    world.without_faults();
-    world.set_clock_ns(world.now_ns() - DAY_MS * 1_000_000);
-    assert_eq!(world.stored_shard_count(), 4);
-    world.advance_ms(FINISH_MS);
-    world.assert_settled(4, 1, "a day earlier");
-}
-
-#[test]
-fn giving_up_that_dies_at_any_call_is_finished_by_the_deployment() {
-    for delivered in 1.. {
-        let world = World::new(2);
-        world.reshard_until(4, "copying").expect("paused");
-        world.break_off_after(delivered);
-        if world.abort_reshard().is_ok() {
-            assert!(delivered > 5);
-            break;
-        }
-        world.kill_runtime();
-        world.advance_ms(FINISH_MS);
-        world.assert_settled(2, 0, &format!("after {delivered} calls"));
-    }
-}
-
-#[test]
-fn a_command_keeps_its_reshard_while_it_waits_for_a_slow_shard() {
-    let world = World::new(2);
-    let mut request = json!({ "shards": 4 });
-    request["id"] = world.operate("reshard", &request).expect("paused")["id"].take();
-    world.on_call(|to, _| match to {
-        ObjectName::Shard(1) => CallFate::LoseRequest,
-        _ => CallFate::Answer,
-    });
-    for _ in 0..3 {
-        assert_eq!(code(world.operate("reshard", &request)), Code::Unavailable);
-        world.advance_ms(GIVE_UP_AFTER_MS - 1);
-    }
-    world.without_faults();
-    assert_eq!(
-        world.operate("reshard", &request).expect("switched")["stage"],
-        "pruning"
-    );
-}
-
-#[test]
-fn a_running_command_does_not_begin_again_what_another_has_given_up() {
-    let world = World::new(1);
-    let mut request = json!({ "shards": 2 });
-    request["id"] = world.operate("reshard", &request).expect("paused")["id"].take();
-    assert_eq!(world.abort_reshard(), Ok(json!({ "aborted": true })));
-    assert_eq!(code(world.operate("reshard", &request)), Code::Aborted);
-    world.publish(to_every_group("served")).expect("published");
-}
-
-#[test]
-fn giving_up_ends_the_pause_although_a_new_shard_does_not_answer() {
-    let world = World::new(1);
-    world.reshard_until(2, "copying").expect("paused");
-    world.on_call(|to, _| match to {
-        ObjectName::Shard(1) => CallFate::LoseRequest,
-        _ => CallFate::Answer,
-    });
-    assert!(world.abort_reshard().is_err());
-    world.publish(to_every_group("served")).expect("published");
-    world.without_faults();
-    // Nothing may advise `reshard` now, because that would begin anew what the operator has given up.
-    let status = world
-        .operate("status", &Value::Null)
-        .expect("a status")
-        .to_string();
-    assert!(
-        status.contains(r#""isAbortingReshard":true"#) && !status.contains("reshardTo"),
-        "{status}"
-    );
-    let refusal = world
-        .operate("backup-begin", &Value::Null)
-        .expect_err("a backup must wait");
-    assert!(refusal.message.contains("giving up"), "{refusal:?}");
-    world.reshard(2);
-    assert!(every_log(&world).iter().all(|log| log.len() == 1));
-}
-
 #[test]
 fn a_shard_of_many_pages_shrinks_with_its_share_although_every_step_arrives_twice() {
     let world = World::new(1);
@@ -375,7 +237,7 @@ fn a_shard_of_many_pages_shrinks_with_its_share_although_every_step_arrives_twic
 }
 
 #[test]
-fn archived_bodies_stay_where_they_are_in_the_pause_and_end_with_their_own_shard() {
+fn archived_bodies_stay_where_they_are_in_the_copy_and_end_with_their_own_shard() {
     for has_bucket in [false, true] {
         let world = world_with(has_bucket, |_| {});
         fill(&world, 0..45);
@@ -421,66 +283,4 @@ fn a_lender_keeps_its_segments_for_a_child_that_cannot_copy_them() {
         world.calls(ObjectName::Shard(1), "borrows") <= 4 * 10,
         "it asks every six hours"
     );
-}
-
-mod thorough {
-    use super::*;
-
-    #[test]
-    fn a_reshard_that_breaks_off_at_any_call_loses_nothing_and_can_be_finished_or_given_up() {
-        for (from, to, gives_up) in [(1, 3, false), (1, 3, true), (2, 4, false), (2, 4, true)] {
-            for delivered in 0.. {
-                let world = World::new(from);
-                world.publish(to_every_group("before")).expect("published");
-                world.break_off_after(delivered);
-                if world.reshard_until(to, "done").is_ok() {
-                    assert!(delivered > 15);
-                    break;
-                }
-                world.without_faults();
-                world.redeploy((*world.configuration()).clone());
-                let mut count = 1 + usize::from(world.publish(to_every_group("meanwhile")).is_ok());
-                let has_switched = world.operate("status", &Value::Null).expect("a status")["shards"] == to;
-                if gives_up && has_switched {
-                    assert_eq!(code(world.abort_reshard()), Code::FailedPrecondition);
-                } else if gives_up {
-                    world.abort_reshard().expect("given up");
-                    assert_eq!(world.status().shard_count, from);
-                    world.publish(to_every_group("given up")).expect("published");
-                    count += 1;
-                }
-                world.reshard(to);
-                world.publish(to_every_group("after")).expect("published");
-                for log in every_log(&world) {
-                    assert_eq!(log.len(), count + 1, "{from} to {to}, after {delivered} calls");
-                }
-            }
-        }
-    }
-
-    #[test]
-    fn a_reshard_whose_command_and_runtime_die_at_any_call_is_finished_or_given_up_by_the_deployment() {
-        for (from, to) in [(1, 3), (2, 4)] {
-            let mut finished = 0;
-            for delivered in 0.. {
-                let world = World::new(from);
-                world.publish(to_every_group("before")).expect("published");
-                world.break_off_after(delivered);
-                if world.reshard_until(to, "done").is_ok() {
-                    break;
-                }
-                let shards = world.stored_shard_count();
-                world.kill_runtime();
-                // No call wakes an object meanwhile.
-                world.advance_ms(if shards == to {
-                    FINISH_MS
-                } else {
-                    GIVE_UP_AFTER_MS + 1
-                });
-                world.assert_settled(shards, 1, &format!("{from} to {to}, after {delivered} calls"));
-                finished += usize::from(shards == to);
-            }
-            assert!(finished >= 8, "{finished}");
-        }
-    }
 }

@@ -1,4 +1,4 @@
-//! Lets the children of a [reshard](crate::reshard) read archived bodies where they are, so that the pause copies none of them.
+//! Lets the children of a [reshard](crate::reshard) read archived bodies where they are, so that the switch waits for none of them.
 //!
 //! A child *borrows* its parent's segments: it lists each as `PARENT/NAME`, and as due. So compaction soon replaces them with
 //! segments of its own. Until no shard lists a segment of the *lender* any more, the lender deletes none.

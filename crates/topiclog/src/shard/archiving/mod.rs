@@ -144,6 +144,7 @@ impl<P: ObjectPlatform> Shard<P> {
         let progress = self.archiving.progress.borrow();
         let due_ms = match task {
             Task::Search => progress.needs_search(&self.configuration.restored).then_some(0),
+            Task::Compact if !self.may_clean_up() => None,
             // After an error, the step reports the failure and waits.
             Task::Compact => catalog::next_due_ms(self.platform.sql()).unwrap_or(Some(0)),
             Task::Move => self.move_due_ms(&progress),

@@ -1,0 +1,143 @@
+//! Reads the shadows of a [snapshot](super::snapshot) as a log of changes, page by page. Start at `ChangeLog::page`.
+//!
+//! A shadow has one *mark* for each changed key. A page *claims* some marks by setting their `_existed` to 2. The triggers ignore a
+//! claimed mark, so a later change gets a new one. A repeated page has the same keys, and whichever copy of it arrives, a newer
+//! value of any row still has its mark.
+//!
+//! A claim destroys the snapshot, so read that to its end first.
+
+use conclave_proto::conclave::internal::v1::backup_page::Rows;
+use conclave_sql::{Sql, SqlError};
+
+use super::{
+    pages::{self, Room},
+    snapshot::shadow,
+    tables::{Table, list, quote},
+};
+
+/// One page of the log.
+#[derive(Default)]
+pub(super) struct Changes {
+    /// The present values of changed rows.
+    pub(super) rows: Vec<Rows>,
+    /// The keys of deleted rows.
+    pub(super) deleted: Vec<Rows>,
+    /// How many rows and keys those are.
+    pub(super) count: u64,
+}
+
+/// The changes of some tables since their snapshot.
+pub(super) struct ChangeLog<'a, S> {
+    sql: &'a S,
+    tables: Vec<Table>,
+    page_room: Room,
+}
+
+impl<'a, S: Sql> ChangeLog<'a, S> {
+    pub(super) fn open(sql: &'a S, names: Vec<String>, page_room: Room) -> Result<Self, SqlError> {
+        let tables = names.into_iter().map(|name| Table::describe(sql, name));
+        Ok(Self {
+            sql,
+            tables: tables.collect::<Result<_, _>>()?,
+            page_room,
+        })
+    }
+
+    /// Reads the changes of the claimed marks. If there are none, it first claims the next. An empty page ends the log.
+    pub(super) fn page(&self) -> Result<Changes, SqlError> {
+        if self.count_marks("_existed = 2")? == 0 {
+            self.claim()?;
+        }
+        let mut changes = Changes::default();
+        for table in &self.tables {
+            let (name, shadow) = (quote(&table.name), shadow(table));
+            let (columns, key) = (list("live.", &table.columns), list("mark.", table.key()));
+            let same_key = same_key(table);
+            let present = format!(
+                "SELECT {columns} FROM {shadow} AS mark CROSS JOIN {name} AS live ON {same_key} WHERE _existed = 2"
+            );
+            let deleted = format!(
+                "SELECT {key} FROM {shadow} AS mark \
+                 WHERE _existed = 2 AND NOT EXISTS (SELECT 1 FROM {name} AS live WHERE {same_key})"
+            );
+            let (present, deleted) = (self.sql.query(&present, &[])?, self.sql.query(&deleted, &[])?);
+            changes.count += (present.len() + deleted.len()) as u64;
+            changes
+                .rows
+                .extend(pages::to_rows(table, &table.columns, present));
+            changes
+                .deleted
+                .extend(pages::to_rows(table, table.key(), deleted));
+        }
+        Ok(changes)
+    }
+
+    /// Deletes the claimed marks, once their page has arrived. Call it in a transaction.
+    pub(super) fn acknowledge(&self) -> Result<(), SqlError> {
+        self.tables.iter().try_for_each(|table| {
+            let statement = format!("DELETE FROM {} WHERE _existed = 2", shadow(table));
+            self.sql.execute(&statement, &[])
+        })
+    }
+
+    /// Whether the unclaimed marks leave room in one page. Reads at most a page of them.
+    pub(super) fn fits_one_page(&self) -> Result<bool, SqlError> {
+        let mut room = self.page_room;
+        for table in &self.tables {
+            self.fit(table, &mut room)?;
+        }
+        Ok(!room.is_full())
+    }
+
+    /// Counts the unclaimed marks, which reads all of them.
+    pub(super) fn count(&self) -> Result<u64, SqlError> {
+        self.count_marks("_existed < 2")
+    }
+
+    fn count_marks(&self, condition: &str) -> Result<u64, SqlError> {
+        let counts = self.tables.iter().map(|table| {
+            let statement = format!("SELECT count(*) FROM {} WHERE {condition}", shadow(table));
+            let rows = self.sql.query(&statement, &[])?;
+            rows.first().map_or(Ok(0), |row| row.unsigned(0))
+        });
+        counts.sum()
+    }
+
+    fn claim(&self) -> Result<(), SqlError> {
+        let mut room = self.page_room;
+        self.sql.transaction(|| {
+            for table in &self.tables {
+                let (shadow, key) = (shadow(table), list("", table.key()));
+                let statement = format!(
+                    "UPDATE {shadow} SET _existed = 2 WHERE (_existed, {key}) IN \
+                     (SELECT _existed, {key} FROM {shadow} WHERE _existed < 2 ORDER BY _existed, {key} LIMIT ?)"
+                );
+                self.sql.execute(&statement, &[self.fit(table, &mut room)?.into()])?;
+            }
+            Ok(())
+        })
+    }
+
+    /// How many of the table's unclaimed marks fit into `room`. A mark's old values count too, because a claim rewrites them.
+    fn fit(&self, table: &Table, room: &mut Room) -> Result<u32, SqlError> {
+        let statement = format!(
+            "SELECT max({old}, {new}) FROM {shadow} AS mark LEFT JOIN {name} AS live ON {same_key} \
+             WHERE _existed < 2 ORDER BY _existed, {key} LIMIT ?",
+            old = table.row_bytes("mark."),
+            new = table.row_bytes("live."),
+            shadow = shadow(table),
+            name = quote(&table.name),
+            same_key = same_key(table),
+            key = list("mark.", table.key()),
+        );
+        room.take(&self.sql.query(&statement, &[room.rows().into()])?, 0)
+    }
+}
+
+fn same_key(table: &Table) -> String {
+    format!(
+        "({}) = ({})",
+        list("live.", table.key()),
+        list("mark.", table.key())
+    )
+}

@@ -1,0 +1,184 @@
+//! Copies a parent's rows to its children in a [reshard](crate::reshard): first its snapshot, and then what has changed since.
+//!
+//! Pages are numbered, and the parent moves on only when all children have one. After a failure it sends the same keys again, so a
+//! child writes each number once.
+
+use bytes::Bytes;
+use conclave_grpc_web::Status;
+use conclave_proto::conclave::internal::v1::{BackupCursor, BackupPage, backup_page::Rows};
+use conclave_sql::{Sql, SqlError};
+use futures_util::future::join_all;
+use prost::Message;
+
+use super::{
+    Host,
+    changes::ChangeLog,
+    job::Job,
+    pages::{self, Room},
+    snapshot, tables,
+};
+use crate::{
+    SERVER_VERSION,
+    answer::{decode_message, decode_request},
+    platform::{ObjectName, ObjectPlatform},
+    reshard::{Backlog, CatchUp, Plan, Stage, Step},
+    shard::split,
+    status::from_sql_error,
+};
+
+/// What one child gets of a page.
+#[derive(Message)]
+struct Share {
+    #[prost(message, required, tag = "1")]
+    page: BackupPage,
+    /// The keys of deleted rows. A key does not always show who has its row, so every child gets all of them.
+    #[prost(message, repeated, tag = "2")]
+    deleted: Vec<Rows>,
+}
+
+impl<P: ObjectPlatform> Host<P> {
+    pub(super) fn take_snapshot(&self, plan: &Plan) -> Result<(), Status> {
+        // Creates or migrates the tables.
+        self.open()?;
+        let stage = Stage::Sending {
+            cursor: Vec::new(),
+            bytes: 0,
+        };
+        let job = Job {
+            source: self.page_source()?,
+            ..Job::of_reshard(plan, stage)
+        };
+        self.advance(job, &|| {
+            snapshot::take(self.platform.sql(), split::copied_tables())
+        })
+    }
+
+    /// Sends the snapshot's page at `cursor`.
+    pub(super) async fn send_snapshot(&self, plan: &Plan, cursor: &[u8], bytes: u64) -> Result<(), Status> {
+        self.check_page_source()?;
+        let (sql, mut cursor) = (self.platform.sql(), decode_message::<BackupCursor>(cursor)?);
+        let page = pages::read(sql, split::copied_tables(), &mut cursor, self.page_room())
+            .map_err(from_sql_error)?;
+        if !self.send_page(plan, &page, &[]).await? {
+            return Ok(());
+        }
+        let bytes = bytes + split::stored_bytes(&page);
+        let stage = match page.is_last {
+            true => Stage::CatchingUp(CatchUp {
+                page: cursor.page,
+                bytes,
+                backlog: measure(&self.change_log()?, Backlog::Short, 0).map_err(from_sql_error)?,
+            }),
+            false => Stage::Sending {
+                cursor: cursor.encode_to_vec(),
+                bytes,
+            },
+        };
+        self.enter(plan, stage, &|| Ok(()))
+    }
+
+    /// Sends a page of changes, and enters the stage that `next` makes of the progress. Returns false if no change was left.
+    pub(super) async fn send_changes(
+        &self,
+        plan: &Plan,
+        before: CatchUp,
+        next: fn(CatchUp) -> Stage,
+    ) -> Result<bool, Status> {
+        self.check_page_source()?;
+        let log = self.change_log()?;
+        let changes = log.page().map_err(from_sql_error)?;
+        if changes.count == 0 {
+            return Ok(false);
+        }
+        let page = BackupPage {
+            number: before.page,
+            rows: changes.rows,
+            ..BackupPage::default()
+        };
+        if self.send_page(plan, &page, &changes.deleted).await? {
+            let after = CatchUp {
+                page: before.page + 1,
+                backlog: measure(&log, before.backlog, changes.count).map_err(from_sql_error)?,
+                ..before
+            };
+            self.enter(plan, next(after), &|| log.acknowledge())?;
+        }
+        Ok(true)
+    }
+
+    /// Writes a child's share of the page after the first `written`. Ignores an earlier page.
+    pub(super) fn receive(&self, plan: &Plan, written: u64, data: Bytes) -> Result<(), Status> {
+        let Share { page, deleted } = decode_request(data)?;
+        if page.number < written {
+            return Ok(());
+        }
+        if page.number > written {
+            return Err(Status::data_loss(
+                "pages are missing; run `abort-reshard`, and begin again",
+            ));
+        }
+        let sql = self.platform.sql();
+        self.enter(plan, Stage::Receiving { pages: written + 1 }, &|| {
+            pages::delete(sql, &deleted)?;
+            pages::write(sql, &page)
+        })
+    }
+
+    /// Gives each child its share. Returns false if another step has changed the stage meanwhile, such as a repeat of this one.
+    async fn send_page(&self, plan: &Plan, page: &BackupPage, deleted: &[Rows]) -> Result<bool, Status> {
+        let before = self.stage(plan)?;
+        let parts = split::split(self.platform.sql(), page, plan, self.index()).map_err(from_sql_error)?;
+        let calls = parts.into_iter().map(|(child, page)| {
+            let deleted = deleted.to_vec();
+            let data = Share { page, deleted }.encode_to_vec().into();
+            plan.run(&self.platform, ObjectName::Shard(child), Step::Receive, data)
+        });
+        for sent in join_all(calls).await {
+            sent?;
+        }
+        Ok(self.stage(plan)? == before)
+    }
+
+    fn change_log(&self) -> Result<ChangeLog<'_, P::Sql>, Status> {
+        ChangeLog::open(self.platform.sql(), split::copied_tables(), self.page_room()).map_err(from_sql_error)
+    }
+
+    fn page_room(&self) -> Room {
+        Room::new(self.configuration.reshard_page_rows)
+    }
+
+    /// A child knows a repeated page by its number. So the release that cuts the pages, the tables and their past must stay.
+    fn page_source(&self) -> Result<String, Status> {
+        let schema = tables::schema_hash(self.platform.sql()).map_err(from_sql_error)?;
+        Ok(format!(
+            "{SERVER_VERSION} {schema} {}",
+            self.configuration.restored
+        ))
+    }
+
+    fn check_page_source(&self) -> Result<(), Status> {
+        match self.page_source()? == self.job()?.source {
+            true => Ok(()),
+            false => Err(Status::aborted(
+                "the deployment was upgraded or restored during the reshard; run `abort-reshard`, and begin again",
+            )),
+        }
+    }
+
+    /// Removes the triggers, and makes every later page of this reshard fail.
+    pub(super) fn spoil_copy(&self) -> Result<(), Status> {
+        let job = Job {
+            source: String::new(),
+            ..self.job()?
+        };
+        self.advance(job, &|| snapshot::discard(self.platform.sql()))
+    }
+}
+
+/// The backlog after a page with `sent` changes.
+fn measure(log: &ChangeLog<'_, impl Sql>, before: Backlog, sent: u64) -> Result<Backlog, SqlError> {
+    match log.fits_one_page()? {
+        true => Ok(Backlog::Short),
+        false => before.after_page(sent, || log.count()),
+    }
+}

@@ -1,0 +1,272 @@
+//! Tests that a deployment serves while a reshard copies it, and that the children get every change. At each switch, the simulation
+//! also compares their rows with their parents'.
+
+use conclave_grpc_web::Code;
+use conclave_topiclog::{Configuration, host::GIVE_UP_AFTER_MS, platform::ObjectName};
+use serde_json::{Value, json};
+
+use super::{
+    archive::{DAY_MS, SHARD, assert_at_rest, fill, logs, world_with},
+    client::*,
+    recipients::with_webhooks,
+    reshard::{GROUPS, every_log, to_every_group},
+    world::{CallFate, World},
+};
+
+/// One shard with an envelope in each group, whose pages have this many rows.
+fn with_pages_of(rows: u32) -> World {
+    let world = world_with(false, |configuration| configuration.reshard_page_rows = rows);
+    world.publish(to_every_group("before")).expect("published");
+    world
+}
+
+fn delete_group(world: &World, n: u32) {
+    let topic = hex::encode(group_topic(&group(n)));
+    world
+        .operate("delete-topic", &json!({ "topic": topic }))
+        .expect("deleted");
+}
+
+fn count_rows(world: &World, rows: &str) -> u64 {
+    world.run_sql(SHARD, &format!("SELECT count(*) FROM {rows}"))[0]
+        .unsigned(0)
+        .expect("a count")
+}
+
+/// Lets shard 1 write the next page of a reshard to two shards, and loses its answer.
+fn lose_next_answer(world: &World) {
+    world.on_call(|to, _| match to {
+        ObjectName::Shard(1) => CallFate::LoseAnswer,
+        _ => CallFate::Answer,
+    });
+    assert_eq!(code(world.reshard_until(2, "done")), Code::Unavailable);
+    world.without_faults();
+}
+
+#[track_caller]
+fn assert_reshard_keeps_logs(world: &World, shards: u32) {
+    let before = every_log(world);
+    world.reshard(shards);
+    assert_eq!(every_log(world), before);
+}
+
+// API-222, API-254
+#[test]
+fn publishes_and_streams_go_on_while_the_command_copies_dies_and_is_given_up() {
+    let world = with_pages_of(2);
+    let mut stream = world
+        .subscribe(vec![query_of(&group_topic(&group(0)), 0)])
+        .expect("a stream");
+    let mut assert_serves = |text| {
+        world.publish(to_every_group(text)).expect(text);
+        let (frames, end) = world.frames(&mut stream);
+        assert!(!frames.is_empty() && end.is_none(), "{text}: {end:?}");
+    };
+    for stage in ["copying", "catching-up"] {
+        world.reshard_until(4, stage).expect(stage);
+        assert_serves(stage);
+    }
+    world.abort_reshard().expect("given up");
+    assert_serves("given up");
+    world.reshard_until(4, "copying").expect("begun");
+    world.advance_ms(GIVE_UP_AFTER_MS - 1);
+    world.publish(to_every_group("dead")).expect("published");
+    world.advance_ms(1);
+    world.assert_settled(1, 5, "after an hour");
+    assert_eq!(
+        count_rows(&world, "sqlite_master WHERE name GLOB 'maintenance_*'"),
+        0
+    );
+}
+
+#[test]
+fn a_worker_that_guesses_the_new_count_is_served_during_the_copy() {
+    let world = with_pages_of(1_000);
+    world.redeploy(Configuration {
+        shard_count: 4,
+        ..(*world.configuration()).clone()
+    });
+    world.reshard_until(4, "copying").expect("begun");
+    for n in 0..GROUPS {
+        world.say(&group(n), "meanwhile");
+        let mut stream = world
+            .subscribe(vec![query_of(&group_topic(&group(n)), 0)])
+            .expect("a stream");
+        assert_eq!(world.frames(&mut stream).1, None);
+    }
+    assert_eq!(world.status().shard_count, 1);
+}
+
+// API-222
+#[test]
+fn a_repeated_page_of_the_snapshot_loses_nothing_although_its_rows_have_changed() {
+    let world = with_pages_of(6);
+    world.reshard_until(2, "copying").expect("begun");
+    lose_next_answer(&world);
+    (0..6).for_each(|n| delete_group(&world, n));
+    assert_reshard_keeps_logs(&world, 2);
+}
+
+// API-222
+#[test]
+fn a_repeated_page_of_changes_loses_none_that_came_in_between() {
+    let world = with_pages_of(1_000);
+    world.reshard_until(2, "catching-up").expect("copied");
+    world.publish(to_every_group("sent")).expect("published");
+    lose_next_answer(&world);
+    (0..GROUPS).for_each(|n| delete_group(&world, n));
+    world.publish(to_every_group("in between")).expect("published");
+    assert_reshard_keeps_logs(&world, 2);
+}
+
+// API-222
+#[test]
+fn a_deleted_envelope_stays_deleted_or_returns_with_its_new_id() {
+    let world = with_pages_of(2);
+    world.publish(to_every_group("gone")).expect("published");
+    world.reshard_until(4, "catching-up").expect("copied");
+    (0..GROUPS).for_each(|n| delete_group(&world, n));
+    world.publish(to_every_group("before")).expect("published");
+    assert_reshard_keeps_logs(&world, 4);
+}
+
+// API-220, PUSH-257
+#[test]
+fn the_alarm_finishes_publishes_and_hands_over_pushes_during_the_copy() {
+    for lost in ["apply", "hand_over"] {
+        let world = World::with(with_webhooks(2));
+        world.reshard_until(4, "copying").expect("begun");
+        let recipients =
+            Vec::from_iter((0..GROUPS).map(|n| world.webhook(1 + n as u16, &group_topic(&group(n)))));
+        world.on_method(lost, CallFate::LoseRequest);
+        assert_eq!(world.publish(to_every_group("late")).is_err(), lost == "apply");
+        world.without_faults();
+        world.advance_ms(60_000);
+        assert!(
+            recipients.iter().all(|recipient| recipient.pushed().len() == 1),
+            "{lost}"
+        );
+        assert_reshard_keeps_logs(&world, 4);
+    }
+}
+
+/// Lets days pass in a reshard whose command lives, and cannot reach shard 1.
+fn copy_for_days(world: &World, days: u64) {
+    let wait_ms = GIVE_UP_AFTER_MS - 1;
+    for _ in 0..days * DAY_MS / wait_ms {
+        lose_next_answer(world);
+        world.advance_ms(wait_ms);
+    }
+}
+
+#[test]
+fn bodies_move_to_the_archive_during_the_copy() {
+    let world = world_with(true, |_| {});
+    fill(&world, 0..45);
+    let before = logs(&world);
+    world.reshard_until(2, "copying").expect("begun");
+    copy_for_days(&world, 2);
+    assert_eq!(count_rows(&world, "envelope WHERE segment IS NULL"), 0);
+    world.reshard(2);
+    assert_at_rest(&world, 3);
+    assert!(logs(&world) == before);
+}
+
+// OPS-001
+#[test]
+fn expiry_rests_during_the_copy_and_resumes_when_it_is_given_up() {
+    let world = world_with(false, |configuration| configuration.retention.group_message = 60);
+    world.say(&group(0), "old");
+    world.say(&group(0), "newest");
+    world.reshard_until(2, "copying").expect("begun");
+    copy_for_days(&world, 2);
+    assert_eq!(every_log(&world)[0].len(), 2);
+    world.abort_reshard().expect("given up");
+    world.advance_ms(1);
+    assert_eq!(count_rows(&world, "envelope"), 1);
+}
+
+#[test]
+fn a_parent_rests_twice_as_long_as_its_page_took() {
+    let world = with_pages_of(2);
+    world.reshard_until(2, "copying").expect("begun");
+    world.hold_syncs(SHARD, true);
+    world.start(world.command("reshard", json!({ "shards": 2 }).into()));
+    world.advance_ms(100);
+    let steps = world.calls(SHARD, "reshard");
+    world.hold_syncs(SHARD, false);
+    world.advance_ms(199);
+    assert_eq!(world.calls(SHARD, "reshard"), steps);
+    world.advance_ms(1);
+    assert!(world.calls(SHARD, "reshard") > steps);
+}
+
+#[test]
+fn a_few_large_changes_are_sent_before_the_pause() {
+    let world = with_pages_of(1_000);
+    world.reshard_until(2, "catching-up").expect("copied");
+    (0..4).for_each(|batch| fill(&world, batch * 90..(batch + 1) * 90));
+    let progress = world
+        .operate("reshard", &json!({ "shards": 2 }))
+        .expect("progress");
+    assert_eq!(progress["stage"], "catching-up");
+    assert!(
+        (1..100).contains(&progress["changes"].as_u64().expect("a count")),
+        "{progress}"
+    );
+}
+
+#[test]
+fn a_page_of_changes_costs_no_more_in_a_longer_log() {
+    let [short, long] = [2, 20].map(|batches| {
+        let world = with_pages_of(5);
+        world.reshard_until(2, "catching-up").expect("copied");
+        for batch in 0..batches {
+            let envelopes = (0..100).map(|n| message(&group(0), &format!("{batch} {n}")));
+            world.publish(envelopes.collect()).expect("published");
+        }
+        // The first page of a round counts the log.
+        world.reshard_until(2, "catching-up").expect("counted");
+        let before = world.sql_instructions(SHARD);
+        world.reshard_until(2, "catching-up").expect("sent");
+        world.sql_instructions(SHARD) - before
+    });
+    assert!(long < short * 11 / 10, "{short} instructions became {long}");
+}
+
+#[test]
+fn a_copy_that_cannot_catch_up_pauses_only_if_the_operator_accepts_that() {
+    let world = with_pages_of(1);
+    world.reshard_until(2, "catching-up").expect("copied");
+    let race = |request: Value| {
+        let mut answers = (0..50).map(|n| {
+            world
+                .publish(to_every_group(&format!("{request} {n}")))
+                .expect("published");
+            world
+                .operate("reshard", &request)
+                .map(|mut answer| answer["stage"].take())
+        });
+        answers
+            .find(|stage| *stage != Ok(json!("catching-up")))
+            .expect("an end")
+    };
+    let refusal = race(json!({ "shards": 2 })).expect_err("too fast");
+    assert!(refusal.message.contains("--accept-pause"), "{refusal:?}");
+    assert_eq!(
+        race(json!({ "shards": 2, "acceptPause": true })),
+        Ok(json!("paused"))
+    );
+    assert_reshard_keeps_logs(&world, 2);
+}
+
+#[test]
+fn an_upgrade_during_the_copy_fails_the_reshard_and_no_publish() {
+    let world = with_pages_of(1_000);
+    world.reshard_until(2, "catching-up").expect("copied");
+    world.run_sql(SHARD, "ALTER TABLE claim ADD COLUMN later INTEGER");
+    assert_eq!(code(world.reshard_until(2, "done")), Code::Aborted);
+    world.publish(to_every_group("served")).expect("published");
+    world.abort_reshard().expect("given up");
+    assert_reshard_keeps_logs(&world, 2);
+}
