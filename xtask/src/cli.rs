@@ -245,6 +245,8 @@ pub(crate) enum SimCommand {
     Backend(SimOptions),
     /// Conversations: engines, their stores and one Router. `--help` lists its options.
     Conversation(SimOptions),
+    /// What a publish waits for when many shards share one Sequencer. `--help` lists its options.
+    Load(SimOptions),
     /// Apply each patch of tests/sim/mutants to a copy of the sources, and check that its bug is found.
     Mutants {
         /// Names of patches, or `backend` or `conversation` [default: all].

@@ -5,7 +5,16 @@
 use std::{ops::RangeInclusive, process::ExitCode, sync::Mutex, thread, time::Instant};
 
 use clap::{Args, Parser};
-use conclave_sim::{Simulation, backend, conversation, kept_seeds, report::Totals, simulate};
+use conclave_sim::{
+    Simulation,
+    backend::{
+        self,
+        load::{Figures, Load},
+    },
+    conversation, kept_seeds,
+    report::Totals,
+    simulate,
+};
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
@@ -22,6 +31,8 @@ enum Command {
     Backend(Run<backend::simulation::Options>),
     /// Conversations: engines, their stores and one Router, with faults and Byzantine members.
     Conversation(Run<conversation::simulation::Options>),
+    /// What a publish waits for when many shards share one Sequencer.
+    Load(Load),
     /// Reads the JSON history of a real deployment from standard input, and prints one line for each violation.
     CheckHistory,
 }
@@ -56,9 +67,21 @@ fn main() -> ExitCode {
     let passed = match Command::parse() {
         Command::Backend(arguments) => run(&arguments),
         Command::Conversation(arguments) => run(&arguments),
+        Command::Load(load) => print_load(&load),
         Command::CheckHistory => return check_history(),
     };
     ExitCode::from(u8::from(!passed))
+}
+
+/// Returns whether every publish succeeded.
+fn print_load(load: &Load) -> bool {
+    println!("{}", Figures::HEAD);
+    let mut failures = 0;
+    for figures in load.run() {
+        println!("{figures}");
+        failures += figures.failures;
+    }
+    failures == 0
 }
 
 /// Exits with 1 if the history has violations, and with 2 if it cannot be read.

@@ -35,6 +35,12 @@ impl Random {
         low + self.next() % (high - low + 1)
     }
 
+    /// An exponentially distributed number: the gap between two events of a Poisson process.
+    pub fn exponential(&self, mean: u64) -> u64 {
+        let uniform = self.between(1, u32::MAX.into()) as f64 / f64::from(u32::MAX);
+        (-uniform.ln() * mean as f64) as u64
+    }
+
     /// Returns true with a chance of `per_mille` in 1,000.
     pub fn chance(&self, per_mille: u64) -> bool {
         // Consume a number even at 0, so that disabling a fault changes nothing else.

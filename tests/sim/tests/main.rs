@@ -5,6 +5,7 @@ mod backend;
 mod behaviour;
 mod command_line;
 mod conversation;
+mod load;
 
 use std::{env, num::NonZeroU64};
 

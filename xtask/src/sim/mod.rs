@@ -17,6 +17,7 @@ pub(crate) fn run(workspace: &Workspace, command: &SimCommand) -> anyhow::Result
     let (name, passed_on) = match command {
         SimCommand::Backend(passed_on) => ("backend", passed_on),
         SimCommand::Conversation(passed_on) => ("conversation", passed_on),
+        SimCommand::Load(passed_on) => ("load", passed_on),
         SimCommand::Mutants { names } => return mutants::run(workspace, names),
     };
     progress::step("building the simulation");

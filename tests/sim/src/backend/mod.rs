@@ -11,6 +11,7 @@
 //! - `client`, `reader`, `subscriber`, `workload`, `contest`, `sweep`, `envelopes`: the clients and their requests;
 //!   [`signer`]: signs envelopes of the newest edition;
 //! - `history`, `subscription`: the recorded responses; [`checkers`]: the invariants they must satisfy;
+//! - [`load`], `speeds`: the waiting times of many users, without faults;
 //! - [`simulation`]: runs one seed; `timeline`: formats its history.
 
 mod alarm;
@@ -26,6 +27,7 @@ mod edge;
 mod envelopes;
 pub mod faults;
 mod history;
+pub mod load;
 mod machine;
 mod object;
 mod pipe;
@@ -42,6 +44,7 @@ mod shares;
 pub mod signer;
 pub mod simulation;
 mod sockets;
+mod speeds;
 mod storage;
 mod subscriber;
 mod subscription;

@@ -139,15 +139,16 @@ impl Object {
             .is_some_and(|current| Rc::ptr_eq(current, run))
     }
 
-    /// Makes the pending writes durable after a random delay.
+    /// Makes the pending writes durable after a delay.
     fn flush_soon(self: &Rc<Self>, world: &Rc<World>, run: &Rc<Run>) {
         if run.view.durable() == run.view.written() || run.is_flushing.replace(true) {
             return;
         }
         let (object, world, run) = (Rc::clone(self), Rc::clone(world), Rc::clone(run));
-        let delay_ns = match world.random.below(20) {
-            0 => world.random.between(50, 1_500) * MILLI_NS,
-            _ => world.random.between(MILLI_NS / 2, 20 * MILLI_NS),
+        let delay_ns = match world.speeds.get() {
+            Some(speeds) => speeds.flush_ns(),
+            None if world.random.below(20) == 0 => world.random.between(50, 1_500) * MILLI_NS,
+            None => world.random.between(MILLI_NS / 2, 20 * MILLI_NS),
         };
         let executor = Rc::clone(&world);
         executor.executor.spawn(async move {

@@ -1,7 +1,7 @@
 //! The simulated platform of a deployment: its objects, the network between them, and their faults.
 
 use std::{
-    cell::{Cell, RefCell},
+    cell::{Cell, OnceCell, RefCell},
     collections::BTreeMap,
     pin::pin,
     rc::Rc,
@@ -22,6 +22,7 @@ use super::{
     planted::Plants,
     receivers::Receivers,
     script::{CallFate, Script},
+    speeds::Speeds,
 };
 use crate::{executor::Executor, random::Random};
 
@@ -42,6 +43,8 @@ pub(super) struct World {
     pub(super) bucket: SimulatedBucket,
     pub(super) receivers: Receivers,
     pub(super) script: Script,
+    /// Set only in a load run.
+    pub(super) speeds: OnceCell<Speeds>,
     pub(super) bug: Option<Bug>,
     pub(super) plants: Plants,
     rates: Rates,
@@ -78,6 +81,7 @@ impl World {
             bucket: SimulatedBucket::default(),
             receivers: Receivers::default(),
             script: Script::default(),
+            speeds: OnceCell::new(),
             bug,
             plants: Plants::default(),
             rates,
@@ -252,6 +256,10 @@ impl World {
         if method == "reshard" {
             self.has_resharded.set(true);
             super::shares::check_before_switch(self, &request);
+        }
+        if let Some(speeds) = self.speeds.get() {
+            let wait_ns = speeds.enqueue(to, method, self.executor.now_ns());
+            self.executor.sleep_ns(wait_ns).await;
         }
         let answer = self.run_call(to, method, request).await?;
         if method == "allocate" && self.strikes(Fault::Ambush) {

@@ -1,0 +1,233 @@
+//! Shows what a publish waits for when many shards share one Sequencer (docs/capacity.md). Start at [`Load::run`].
+//!
+//! The real Worker, shards and Sequencer run in virtual time, without faults. Calls arrive as a Poisson process, whether or
+//! not the earlier ones are answered. Only the network, the disks and the Sequencer take time.
+
+use std::{
+    cell::RefCell,
+    fmt,
+    num::{NonZeroU32, NonZeroUsize},
+    rc::Rc,
+};
+
+use conclave_limits::{Caller, CallerId};
+use conclave_proto::{
+    Rpc,
+    conclave::router::v1::router_service::GetInstance,
+    xmtp::backend::v1::{PublishRequest, publish_service::Publish},
+};
+use conclave_topiclog::{Backend, CallContext, Configuration};
+use prost::Message as _;
+
+use super::{
+    edge::Worker,
+    envelopes::Destination,
+    faults::Rates,
+    speeds::Speeds,
+    world::{MILLI_NS, World},
+};
+use crate::random::Random;
+
+/// Each user writes ten posts a day, and a post among four takes nine publishes.
+const PUBLISHES_A_DAY: u64 = 10 * 9;
+/// A starting client calls `GetInstance` and opens a stream. Each asks the Sequencer for the Router instance.
+const CALLS_A_START: u64 = 2;
+/// The peak rate, over the mean rate of a day.
+const PEAK_FACTOR: u64 = 5;
+const SECOND_NS: u64 = 1_000 * MILLI_NS;
+const DAY_NS: u64 = 86_400 * SECOND_NS;
+
+/// The assumptions of a run. The defaults are those of docs/capacity.md.
+#[derive(Clone, Debug, clap::Parser)]
+pub struct Load {
+    /// The numbers of users. Each gets a run, at the peak of its day.
+    #[arg(long, value_delimiter = ',', default_value = "1000,200000,1000000")]
+    users: Vec<NonZeroU32>,
+    /// How often each user starts the client in a day.
+    #[arg(long, default_value_t = 0)]
+    starts: u8,
+    /// The number of shards.
+    #[arg(long, default_value_t = 64, value_parser = clap::value_parser!(u32).range(2..=64))]
+    shards: u32,
+    /// The calls that the Sequencer serves in a second.
+    #[arg(long, default_value = "1000")]
+    sequencer_rate: NonZeroU32,
+    /// The milliseconds until a write is durable.
+    #[arg(long, default_value_t = 10)]
+    disk_ms: u16,
+    /// How many publishes are timed. Half as many come first, as a warm-up.
+    #[arg(long, default_value = "20000")]
+    publishes: NonZeroUsize,
+    /// The same seed gives the same figures.
+    #[arg(long, default_value_t = 1)]
+    seed: u64,
+}
+
+impl Load {
+    /// Runs once for each number of users.
+    pub fn run(&self) -> impl Iterator<Item = Figures> {
+        self.users.iter().map(|users| self.run_with(users.get()))
+    }
+
+    fn run_with(&self, users: u32) -> Figures {
+        let configuration = Configuration {
+            shard_count: self.shards,
+            ..Configuration::default()
+        };
+        let world = World::new(configuration, Rates::none(), Random::new(self.seed), None);
+        let service_ns = SECOND_NS / u64::from(self.sequencer_rate.get());
+        let speeds = world
+            .speeds
+            .get_or_init(|| Speeds::new(u64::from(self.disk_ms) * MILLI_NS, service_ns));
+        let traffic = Traffic::start(&world, users, self.starts);
+        let count = self.publishes.get();
+
+        traffic.take_answers(count / 2);
+        speeds.take_served();
+        let began_ns = world.executor.now_ns();
+        let mut answers = traffic.take_answers(count);
+        let served = speeds.take_served();
+        let seconds = (world.executor.now_ns() - began_ns) as f64 / SECOND_NS as f64;
+        world.clear();
+
+        answers.sort_by_key(|answer| answer.wait_ns);
+        let in_ms = |nanoseconds: u64| nanoseconds as f64 / MILLI_NS as f64;
+        let percentile_ms = |percent: usize| in_ms(answers[(count - 1) * percent / 100].wait_ns);
+        Figures {
+            users,
+            publish_rate: count as f64 / seconds,
+            sequencer_rate: served.calls as f64 / seconds,
+            batch: count as f64 / served.allocations as f64,
+            sequencer_ms: in_ms(served.allocations_ns) / served.allocations as f64,
+            median_ms: percentile_ms(50),
+            p99_ms: percentile_ms(99),
+            longest_ms: percentile_ms(100),
+            failures: answers.iter().filter(|answer| !answer.is_success).count(),
+        }
+    }
+}
+
+/// How a call ended, and its time in the Worker.
+struct Answer {
+    wait_ns: u64,
+    is_success: bool,
+}
+
+/// The calls of all users.
+struct Traffic {
+    world: Rc<World>,
+    backend: Backend<Worker>,
+    users: u64,
+    /// Of publishes only.
+    answers: RefCell<Vec<Answer>>,
+}
+
+impl Traffic {
+    fn start(world: &Rc<World>, users: u32, starts: u8) -> Rc<Self> {
+        let traffic = Rc::new(Self {
+            world: Rc::clone(world),
+            backend: Backend::new(Worker::new(world, Rc::default()), world.configuration()),
+            users: users.into(),
+            answers: RefCell::default(),
+        });
+        let calls_a_day = PUBLISHES_A_DAY + CALLS_A_START * u64::from(starts);
+        world.executor.spawn(Rc::clone(&traffic).generate(calls_a_day));
+        traffic
+    }
+
+    /// Runs until `count` more publishes are answered. Each has a deadline, so this also ends in an overload.
+    fn take_answers(&self, count: usize) -> Vec<Answer> {
+        let World { executor, random, .. } = &*self.world;
+        executor.run(random, u64::MAX, u64::MAX, || {
+            self.answers.borrow().len() == count
+        });
+        self.answers.take()
+    }
+
+    async fn generate(self: Rc<Self>, calls_a_day: u64) {
+        let World { executor, random, .. } = &*self.world;
+        let mean_gap_ns = DAY_NS / (self.users * calls_a_day * PEAK_FACTOR);
+        loop {
+            executor.sleep_ns(random.exponential(mean_gap_ns)).await;
+            let is_publish = random.between(1, calls_a_day) <= PUBLISHES_A_DAY;
+            let traffic = Rc::clone(&self);
+            executor.spawn(async move {
+                if is_publish {
+                    traffic.publish().await;
+                } else {
+                    traffic.call(GetInstance::PATH, Vec::new()).await;
+                }
+            });
+        }
+    }
+
+    /// Publishes to a random topic. The publishes of a real post share their topic, so they share batches more often.
+    async fn publish(&self) {
+        let mut group = [0; 16];
+        self.world.random.fill(&mut group);
+        let request = PublishRequest {
+            envelopes: vec![Destination::Group(group).envelope(0, false)],
+        };
+        let answer = self.call(Publish::PATH, request.encode_to_vec()).await;
+        self.answers.borrow_mut().push(answer);
+    }
+
+    async fn call(&self, path: &str, request: Vec<u8>) -> Answer {
+        let user = CallerId::api_key(&self.world.random.between(1, self.users).to_string());
+        let context = CallContext::of(Caller::with_account(user, None));
+        let began_ns = self.world.executor.now_ns();
+        let length = request.len();
+        let reply = self.backend.unary(path, request.into(), length, &context).await;
+        Answer {
+            wait_ns: self.world.executor.now_ns() - began_ns,
+            is_success: reply.result.is_ok(),
+        }
+    }
+}
+
+/// The result of one run, in virtual time. It displays as a row of a Markdown table.
+#[derive(Clone, Copy, Debug)]
+pub struct Figures {
+    /// The number of users.
+    pub users: u32,
+    /// The publishes answered in a second.
+    pub publish_rate: f64,
+    /// The calls that reached the Sequencer in a second.
+    pub sequencer_rate: f64,
+    /// The mean number of publishes in a batch.
+    pub batch: f64,
+    /// The mean time of a batch's call at the Sequencer, with its queue.
+    pub sequencer_ms: f64,
+    /// The median time from a publish's arrival in the Worker to its answer.
+    pub median_ms: f64,
+    /// The 99th percentile of that time.
+    pub p99_ms: f64,
+    /// The longest such time.
+    pub longest_ms: f64,
+    /// The publishes that were answered with an error. The other figures include them.
+    pub failures: usize,
+}
+
+impl Figures {
+    /// The head of the table.
+    pub const HEAD: &str = "| users | publishes/s | calls/s to the Sequencer | publishes in a batch | \
+        a batch at the Sequencer | a publish: median | p99 | longest | failed |\n|---|---|---|---|---|---|---|---|---|";
+}
+
+impl fmt::Display for Figures {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            out,
+            "| {} | {:.0} | {:.0} | {:.1} | {:.0} ms | {:.0} ms | {:.0} ms | {:.0} ms | {} |",
+            self.users,
+            self.publish_rate,
+            self.sequencer_rate,
+            self.batch,
+            self.sequencer_ms,
+            self.median_ms,
+            self.p99_ms,
+            self.longest_ms,
+            self.failures
+        )
+    }
+}
