@@ -7,7 +7,6 @@
 //! - `memory`: the size of the isolate's WebAssembly memory, in bytes. It never shrinks.
 //! - `sockets`: the number of open message streams.
 //! - `rows-written`: the rows written since the shard started, including index rows.
-//! - `activity`: the calls, messages and wake-ups since the shard started, including this request.
 //! - `hold` and `release`: block and unblock every wait for durability. `held` answers once such a wait is blocked.
 
 use std::cell::Cell;
@@ -64,11 +63,8 @@ pub(crate) async fn in_worker(platform: &WorkerPlatform, path: &str) -> Option<R
 }
 
 /// Fails in an object, after a write. `None` for a method of another kind.
-pub(crate) async fn in_object(platform: &DurableObject, method: &str, activity: u32) -> Option<Vec<u8>> {
+pub(crate) async fn in_object(platform: &DurableObject, method: &str) -> Option<Vec<u8>> {
     let how = method.strip_prefix(METHOD_PREFIX)?;
-    if how == "activity" {
-        return Some(activity.to_string().into_bytes());
-    }
     let sql = platform.sql();
     sql.execute(
         "CREATE TABLE IF NOT EXISTS test_failure (number INTEGER PRIMARY KEY)",

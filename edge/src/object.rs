@@ -39,9 +39,6 @@ pub struct ObjectHost {
     platform: DurableObject,
     host: OnceCell<Host<DurableObject>>,
     last_logged_failure: RefCell<String>,
-    /// How many events this host has received.
-    #[cfg(feature = "test-panics")]
-    activity: std::cell::Cell<u32>,
 }
 
 #[wasm_bindgen]
@@ -55,8 +52,6 @@ impl ObjectHost {
             platform: DurableObject { env, scope },
             host: OnceCell::new(),
             last_logged_failure: RefCell::default(),
-            #[cfg(feature = "test-panics")]
-            activity: std::cell::Cell::new(0),
         }
     }
 
@@ -64,7 +59,7 @@ impl ObjectHost {
     pub async fn call(&self, method: String, request: Vec<u8>) -> Uint8Array {
         let host = self.host();
         #[cfg(feature = "test-panics")]
-        if let Some(answer) = crate::failure::in_object(&self.platform, &method, self.activity.get()).await {
+        if let Some(answer) = crate::failure::in_object(&self.platform, &method).await {
             return answer[..].into();
         }
         let answered = match host {
@@ -111,8 +106,6 @@ impl ObjectHost {
 impl ObjectHost {
     /// Creates the host on first use. Fails if the configuration or the object's name is invalid.
     fn host(&self) -> Result<&Host<DurableObject>, Status> {
-        #[cfg(feature = "test-panics")]
-        self.activity.set(self.activity.get() + 1);
         if let Some(host) = self.host.get() {
             return Ok(host);
         }

@@ -187,5 +187,5 @@ try {
   await Promise.all([deployment.stop(), baseline.stop()]);
 }
 // Only the test build counts events and rows.
-await reportPrice("on WebSockets", socketsMs, { testBuild: true, variables });
-await reportPrice("over HTTP", httpMs, { testBuild: true, variables: { ...variables, ...CALLS_OVER_HTTP } });
+await reportPrice("on WebSockets", socketsMs, variables);
+await reportPrice("over HTTP", httpMs, { ...variables, ...CALLS_OVER_HTTP });

@@ -4,10 +4,11 @@
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
 import { chooseSeed, seededRandom } from "../support/random.mjs";
-import { frame, request } from "../support/raw.mjs";
+import { frame } from "../support/raw.mjs";
 import { encode } from "../support/wire.mjs";
 import { TURNS, TURN_MS, WARM_UP_MS, repeatNearGoal, report, reportCount } from "./support/figures.mjs";
 import { startBaseline } from "./support/baseline.mjs";
+import { CountedDeployment } from "./support/counted.mjs";
 import { Connection } from "./support/http.mjs";
 import { Listener } from "./support/listener.mjs";
 import { RAISED_LIMITS, addressOf, median } from "./support/load.mjs";
@@ -167,35 +168,37 @@ async function deliver(baseline) {
 /** Counts the requests, messages and alarms that reach a shard while its streams are idle. */
 async function idle() {
   const keepalive = { ...RAISED_LIMITS, CONCLAVE_KEEPALIVE_INTERVAL_MS: String(IDLE_KEEPALIVE_MS) };
-  const deployment = await Deployment.start({ shards: 1, testBuild: true, variables: keepalive, direct: true });
+  const deployment = await CountedDeployment.start({ shards: 1, variables: keepalive, direct: true });
   try {
-    const activity = async () =>
-      Number((await request(deployment.url, "/fail/shard/activity", { method: "GET" })).body);
     const { port } = addressOf(deployment);
     const update = updateOf([envelopes.groupId()]);
     const listeners = [];
     let nonces = 0;
-    for (let at = 0; at < IDLE_STREAMS; at += 1) {
-      const listener = await Listener.open(port, SUBSCRIBE);
-      listener.send(update);
-      await listener.reach(PREAMBLE);
-      listeners.push(listener);
-      // Every later message is a Ping. Nonces count from 1.
-      listener.onMessage = () => {
-        nonces += 1;
-        listener.send(subscribeRequest({ case: "pong", value: { nonce: BigInt(listener.count - PREAMBLE) } }));
-      };
-    }
-    if ((await activity()) < IDLE_STREAMS) throw new Error("the shard did not count the opening of its streams");
+    const opening = await deployment.count(async () => {
+      for (let at = 0; at < IDLE_STREAMS; at += 1) {
+        const listener = await Listener.open(port, SUBSCRIBE);
+        listener.send(update);
+        await listener.reach(PREAMBLE);
+        listeners.push(listener);
+        // Every later message is a Ping. Nonces count from 1.
+        listener.onMessage = () => {
+          nonces += 1;
+          listener.send(subscribeRequest({ case: "pong", value: { nonce: BigInt(listener.count - PREAMBLE) } }));
+        };
+      }
+    });
+    if (opening.shards.events < IDLE_STREAMS) throw new Error("the shard did not count the opening of its streams");
     const begin = nonces;
     const wanted = IDLE_STREAMS * IDLE_KEEPALIVES;
-    while (nonces - begin < wanted) {
-      if (listeners.some((listener) => listener.isClosed)) throw new Error("an idle stream has ended");
-      await new Promise((resolve) => setTimeout(resolve, 200));
-    }
-    // Subtract the request that reads the counter.
-    const asked = (await activity()) - 1;
-    reportCount(`events that wake a shard with ${IDLE_STREAMS} idle streams, in an hour`, asked, "events", { goal: 0 });
+    const { shards } = await deployment.count(async () => {
+      while (nonces - begin < wanted) {
+        if (listeners.some((listener) => listener.isClosed)) throw new Error("an idle stream has ended");
+        await new Promise((resolve) => setTimeout(resolve, 200));
+      }
+    });
+    reportCount(`events that wake a shard with ${IDLE_STREAMS} idle streams, in an hour`, shards.events, "events", {
+      goal: 0,
+    });
   } finally {
     await deployment.stop();
   }

@@ -58,6 +58,11 @@ export class Relay {
     return this.#sentMayPass;
   }
 
+  /** The number of connections on which clients sent something, among the events. */
+  get usedConnections() {
+    return new Set(this.events.filter(({ what }) => what === "sends").map(({ connection }) => connection)).size;
+  }
+
   idle() {
     return until("the link to be idle", () => performance.now() > this.#busyUntilMs + IDLE_MS);
   }
