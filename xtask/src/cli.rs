@@ -284,6 +284,8 @@ pub(crate) enum Family {
     Streams,
     /// Sending a long queue of pushes, and who waits behind it.
     Push,
+    /// The calls, rows and connections of a post and of an XMTP commit, on 16 shards and on one.
+    Shards,
     /// The pause of a reshard, and the clean-up after it. Needs 4 GB of disk.
     Growth,
 }

@@ -51,20 +51,16 @@ impl Family {
             Self::Query => "query",
             Self::Streams => "streams",
             Self::Push => "push",
+            Self::Shards => "shards",
             Self::Growth => "growth",
         }
-    }
-
-    /// Whether the family needs the worker's test build.
-    fn needs_test_worker(self) -> bool {
-        matches!(self, Self::Sockets | Self::Streams)
     }
 
     /// Returns the parts that must be built first.
     fn parts(self) -> &'static [Part] {
         match self {
             Self::Publish | Self::Query | Self::Streams | Self::Push | Self::Growth => &[Part::Worker],
-            Self::Objects | Self::Sockets => &[Part::Worker, Part::Client],
+            Self::Objects | Self::Sockets | Self::Shards => &[Part::Worker, Part::Client],
             Self::Browser | Self::Node | Self::Trips => &[Part::Worker, Part::Client, Part::Site],
         }
     }
@@ -86,9 +82,6 @@ pub(crate) fn run(workspace: &Workspace, arguments: &BenchArguments) -> anyhow::
     gateway::for_dev(workspace)?;
     for family in families {
         build::parts(workspace, &tools, family.parts(), Options::default())?;
-        if family.needs_test_worker() {
-            build::parts(workspace, &tools, &[Part::Worker], Options::default().for_tests())?;
-        }
     }
     let parts = std::env::var("CONCLAVE_BENCH_PARTS").ok();
     let mut regressions = Vec::new();
@@ -183,19 +176,5 @@ mod tests {
         assert!(is_whole_run(&arguments(false), None));
         assert!(!is_whole_run(&arguments(true), None));
         assert!(!is_whole_run(&arguments(false), Some("counts")));
-    }
-
-    #[test]
-    fn a_family_builds_the_test_worker_only_if_its_script_starts_it() -> anyhow::Result<()> {
-        for family in Family::value_variants() {
-            let path = format!(
-                "{}/../tests/bench/{}.mjs",
-                env!("CARGO_MANIFEST_DIR"),
-                family.name()
-            );
-            let script = fs_err::read_to_string(&path)?;
-            assert_eq!(family.needs_test_worker(), script.contains("testBuild"), "{path}");
-        }
-        Ok(())
     }
 }
