@@ -5,8 +5,10 @@ import * as envelopes from "../support/envelopes.mjs";
 import { chooseSeed, seededRandom } from "../support/random.mjs";
 import { MEASURES, compare } from "./support/figures.mjs";
 import { startBaseline } from "./support/baseline.mjs";
+import { CountedDeployment } from "./support/counted.mjs";
 import { RAISED_LIMITS, addressOf } from "./support/load.mjs";
 import * as requests from "./support/requests.mjs";
+import { reportRequestCosts } from "./support/shard_costs.mjs";
 
 const BODY_BYTES = 1024;
 const BATCH = 100;
@@ -19,25 +21,25 @@ const draw = seededRandom(chooseSeed(1));
 const choose = (list) => list[draw(list.length)];
 
 /** Builds requests with one 1 KiB group message each. */
-function messages() {
-  const ready = requests.groups(GROUPS).map((group) => requests.publish([envelopes.groupMessage(group, text)]));
+function messages(groups = GROUPS) {
+  const ready = requests.groups(groups).map((group) => requests.publish([envelopes.groupMessage(group, text)]));
   return () => choose(ready).take();
 }
 
 /** Builds requests with 100 messages of 1 KiB each, all to the same group. */
-function batches() {
+function batches(groups = GROUPS / 16) {
   const list = (group) => Array.from({ length: BATCH }, () => envelopes.groupMessage(group, text));
-  const ready = requests.groups(GROUPS / 16).map((group) => requests.publish(list(group)));
+  const ready = requests.groups(groups).map((group) => requests.publish(list(group)));
   return () => choose(ready).take();
 }
 
 /** Builds requests with a commit and the Welcomes for the members it adds. */
-function commits() {
+function commits(groups = GROUPS) {
   const make = (group) => {
     const added = Array.from({ length: WELCOMES }, () => envelopes.welcome(envelopes.installationKey(), text));
     return requests.publish([envelopes.commit(group, text), ...added]);
   };
-  const ready = requests.groups(GROUPS).map(make);
+  const ready = requests.groups(groups).map(make);
   return () => choose(ready).take();
 }
 
@@ -81,4 +83,25 @@ try {
   });
 } finally {
   await Promise.all([deployment?.stop(), baseline.stop()]);
+}
+
+const counted = await CountedDeployment.start({ shards: 1, variables: RAISED_LIMITS, direct: true });
+try {
+  // A topic's first envelope writes two more rows. So each count keeps to one group.
+  const count = (what, load, guards) => reportRequestCosts(what, counted, load, guards);
+  await count(
+    "a publish of one envelope",
+    { next: messages(1) },
+    { events: 1, statements: 2, rowsRead: 2, rowsWritten: 3 },
+  );
+  // The runtime decides how many of them reach the shard in one turn, so the transactions have room.
+  await count(
+    "64 such publishes at a time",
+    { next: messages(1), inFlight: 64 },
+    { transactions: 4, rowsWritten: 192 },
+  );
+  await count(`adding ${WELCOMES} members to an XMTP group`, { next: commits(1) }, { events: 1, rowsWritten: 27 });
+  await count(`a publish of ${BATCH} envelopes`, { next: batches(1) }, { transactions: 1, statements: 101 });
+} finally {
+  await counted.stop();
 }

@@ -2,11 +2,13 @@
 
 import { Deployment } from "../support/deployment.mjs";
 import * as envelopes from "../support/envelopes.mjs";
-import { MEASURES, compare } from "./support/figures.mjs";
+import { MEASURES, compare, reportCount } from "./support/figures.mjs";
 import { startBaseline } from "./support/baseline.mjs";
+import { CountedDeployment } from "./support/counted.mjs";
 import { Connection } from "./support/http.mjs";
 import { RAISED_LIMITS, addressOf } from "./support/load.mjs";
 import * as requests from "./support/requests.mjs";
+import { reportRequestCosts } from "./support/shard_costs.mjs";
 
 const BODY_BYTES = 1024;
 const PAGE = 1000;
@@ -72,6 +74,31 @@ try {
   });
 } finally {
   await Promise.all([deployment?.stop(), baseline.stop()]);
+}
+
+const counted = await CountedDeployment.start({ shards: 1, variables: RAISED_LIMITS, direct: true });
+try {
+  const { port } = addressOf(counted);
+  const count = (what, request, inFlight, guards) =>
+    reportRequestCosts(what, counted, { next: constant(request), inFlight }, guards);
+  const one = requests.groups(1);
+  await fill(port, one);
+  const what = "a page of 1,000 envelopes";
+  reportCount(what, (await lengthOf(port, page(one, PAGE))) / 1_024, "KiB", { guard: 1_130 });
+  await count(what, page(one, PAGE), 1, { events: 1, statements: 2, rowsRead: 2_003 });
+  await count(`${IN_FLIGHT} such pages at a time`, page(one, PAGE), IN_FLIGHT, {
+    loads: IN_FLIGHT,
+    events: 2 * IN_FLIGHT,
+  });
+  const many = requests.groups(TOPICS);
+  await fill(port, many);
+  await count(`one envelope with a query of ${TOPICS} topics`, page(many, 1), 1, {
+    events: 1,
+    statements: 2,
+    rowsRead: 5,
+  });
+} finally {
+  await counted.stop();
 }
 
 function constant(bytes) {

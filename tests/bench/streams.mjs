@@ -14,6 +14,7 @@ import { Listener } from "./support/listener.mjs";
 import { RAISED_LIMITS, addressOf, median } from "./support/load.mjs";
 import { profile } from "./support/profile.mjs";
 import * as requests from "./support/requests.mjs";
+import { reportShardCosts } from "./support/shard_costs.mjs";
 
 const SUBSCRIBE = "/xmtp.backend.v1.SubscriptionService/Subscribe";
 const BODY_BYTES = 1024;
@@ -165,6 +166,26 @@ async function deliver(baseline) {
   }
 }
 
+/** The shard must do the same for a publish however many streams get it. */
+async function countDeliveries() {
+  const deployment = await CountedDeployment.start({ shards: 1, variables, direct: true });
+  try {
+    for (const [what, count] of [
+      ["delivery to one stream", 1],
+      ["delivery to 1,000 streams", FAN_OUT],
+    ]) {
+      const scene = await conclaveScene(deployment, [envelopes.groupId()], count);
+      const receivedBytes = () => scene.listeners.reduce((sum, { bytes }) => sum + bytes, 0);
+      const before = receivedBytes();
+      await reportShardCosts(what, deployment, () => scene.round(), { events: 1, statements: 3 });
+      reportCount(what, (receivedBytes() - before) / scene.rounds / count, "bytes a stream", { guard: 1_170 });
+      scene.close();
+    }
+  } finally {
+    await deployment.stop();
+  }
+}
+
 /** Counts the requests, messages and alarms that reach a shard while its streams are idle. */
 async function idle() {
   const keepalive = { ...RAISED_LIMITS, CONCLAVE_KEEPALIVE_INTERVAL_MS: String(IDLE_KEEPALIVE_MS) };
@@ -210,4 +231,5 @@ try {
 } finally {
   await baseline.stop();
 }
+await countDeliveries();
 await idle();

@@ -26,6 +26,12 @@ const LINES_MAX = 25;
 const COUNTED_POSTS = isQuick ? 4 : 10;
 const COUNTED_CONVERSATIONS = 3;
 
+/**
+ * A post's writing transactions vary by one. Messages have no guard: React and the worker
+ * send one whenever they yield, which they do more often on a slow machine.
+ */
+const GUARDS = { chat: { readonly: 0, readwrite: 6, request: 0 }, bare: { readonly: 0, readwrite: 5, request: 0 } };
+
 /** A new user's page, and the user who writes to her. */
 class Reader {
   #browser;
@@ -150,6 +156,8 @@ export async function counts(machine) {
     for (const side of sides) builds.push(await side[page].count());
     const turns = Array.from({ length: COUNTED_POSTS }, (_, index) => builds.map((posts) => posts[index]));
     for (const [kind, unit] of Object.entries(KINDS))
-      reportBuilds(what, turns, (calls) => calls.filter((call) => call.kind === kind).length, unit);
+      reportBuilds(what, turns, (calls) => calls.filter((call) => call.kind === kind).length, unit, {
+        guard: GUARDS[page][kind],
+      });
   }
 }

@@ -13,6 +13,9 @@ const LARGE = 400_000;
 /** The goal for each cost of the last turns, over that of the early ones. */
 const SLOWDOWN_MAX = 1.25;
 
+/** The guard for each user. A longer wake has more retries, so this leaves room for a request to catch up and all eight of them. */
+const RESTORE_PUBLISHES_MAX = 10;
+
 /** The costs other than CPU time. */
 const CHECKS = [
   ["wasm memory", "wasmMiB", "MiB"],
@@ -87,7 +90,7 @@ export async function measure(stage, scaled) {
     `publishes after the backend is restored from a backup, with ${away} users away`,
     (await maintain()).publishes,
     "calls",
-    { goal: away, guard: 25 * away },
+    { goal: away, guard: RESTORE_PUBLISHES_MAX * users },
   );
   checkCount("publishes in the second wake after a restore", (await maintain()).publishes, "calls", { goal: 0 });
 }

@@ -7,8 +7,8 @@ import { root } from "../../support/project.mjs";
 
 /** What can wake an object: a method's call, a Worker's new WebSocket, a message on it, its end, and an alarm. */
 const EVENTS = ["calls", "connections", "messages", "closes", "alarms"];
-/** The rows are those that Cloudflare bills, with index rows. The transactions are the explicit ones. */
-const SQL = ["statements", "transactions", "rowsRead", "rowsWritten"];
+/** The rows are those that Cloudflare bills, with index rows. The transactions are the explicit ones. A load is a statement that reads envelopes' bodies. */
+const SQL = ["statements", "loads", "transactions", "rowsRead", "rowsWritten"];
 
 const sum = (numbers) => numbers.reduce((total, number) => total + number, 0);
 

@@ -6,11 +6,15 @@ import * as built from "./built.js";
 /** For each object's name, the counts that are not 0. */
 const counts = {};
 
+/** A statement that selects bodies, and not only their `length(envelope.body)`. */
+const LOADS_BODIES = /^SELECT .* envelope\.body\b/s;
+
 function countSql(storage, add) {
   const exec = storage.sql.exec.bind(storage.sql);
   storage.sql.exec = (...statement) => {
     const cursor = exec(...statement);
     add("statements");
+    if (LOADS_BODIES.test(statement[0])) add("loads");
     // By then the caller has read the rows.
     queueMicrotask(() => {
       add("rowsRead", cursor.rowsRead);

@@ -31,6 +31,8 @@ export class Listener {
   #fail = () => {};
   /** Messages so far. */
   count = 0;
+  /** The bytes of all frames so far. */
+  bytes = 0;
   /** Called after each message. */
   onMessage = () => {};
   isClosed = false;
@@ -72,6 +74,7 @@ export class Listener {
   }
 
   #take(bytes) {
+    this.bytes += bytes.length;
     let left = this.#rest.length > 0 ? Buffer.concat([this.#rest, bytes]) : bytes;
     for (;;) {
       if (this.#skip > left.length) {
