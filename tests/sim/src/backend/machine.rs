@@ -69,7 +69,7 @@ impl Platform for Machine {
     async fn delay(&self, milliseconds: u32) {
         assert!(
             (1..=64).any(|shards| milliseconds == conclave_topiclog::host::pause_ms_max(shards))
-                || self.object.name == ObjectName::Shard(0) && self.world.has_resharded.get(),
+                || self.object.name == ObjectName::Shard(0) && self.world.reshard_faults.has_begun(),
             "an object's only timers end the pause of a backup, and a rest in a reshard that it has taken over"
         );
         self.world.sleep_ms(milliseconds.into()).await;

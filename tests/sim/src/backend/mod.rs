@@ -4,7 +4,7 @@
 //! - `world`, `object`, `run`, `alarm`, `sockets`, `storage`, `machine`, `pipe`: the simulated platform and its
 //!   faults; `edge`: the Workers;
 //! - `bucket`, `archive`: the simulated bucket, and the settings and checks for moving old bodies;
-//! - `reshard`: an operator who adds shards while the clients work;
+//! - `reshard`: an operator who adds shards while the clients work; `reshard_faults`: when faults strike then; `shares`: checks the rows;
 //! - [`receivers`]: the simulated webhooks and push services; `pushes`: the workload and the checks for push;
 //! - [`faults`], [`bugs`], `planted`, `chaos`: injected faults and planted bugs;
 //! - [`scripted`], `script`: the same machine, driven by a test; [`recorded`]: checks histories of a real deployment;
@@ -37,6 +37,7 @@ mod reader;
 pub mod receivers;
 pub mod recorded;
 mod reshard;
+mod reshard_faults;
 mod run;
 mod script;
 pub mod scripted;

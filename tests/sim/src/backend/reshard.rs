@@ -18,13 +18,13 @@ use super::{
     world::World,
 };
 
-/// The shard counts that a seed may start with. Each can grow fourfold twice.
+/// The shard counts that a seed may start with.
 pub(super) const FIRST_COUNTS: [u32; 4] = [1, 1, 2, 3];
 /// The sizes that a seed's pages may have, in rows. They are small, so that a few hundred rows need many.
 pub(super) const PAGE_ROWS: [u32; 4] = [5, 10, 20, 50];
 
 /// The most operations of each client that accompanies a reshard.
-const OPERATIONS_MAX: usize = 40;
+const OPERATIONS_MAX: usize = 60;
 
 /// Runs until both reshards are done. The other clients may have finished by then, so two more write during each.
 pub(super) async fn run(client: Client, plan: Rc<Plan>) {
@@ -32,7 +32,11 @@ pub(super) async fn run(client: Client, plan: Rc<Plan>) {
     let mut count = world.configuration().shard_count;
     for _ in 0..2 {
         world.sleep_ms(world.random.between(200, 3_000)).await;
-        count *= *world.random.pick(&[2, 2, 4]);
+        count *= if count <= 4 {
+            *world.random.pick(&[2, 2, 4])
+        } else {
+            2
+        };
         let is_done = Cell::new(false);
         let operator = async {
             reshard(world, &client.edges, count).await;
@@ -40,7 +44,7 @@ pub(super) async fn run(client: Client, plan: Rc<Plan>) {
         };
         let writer = async {
             for _ in (0..OPERATIONS_MAX).take_while(|_| !is_done.get()) {
-                world.sleep_ms(world.random.between(0, 600)).await;
+                world.sleep_ms(world.random.between(0, 1_500)).await;
                 workload::run(client.clone(), Rc::clone(&plan), 1).await;
             }
         };
@@ -61,7 +65,7 @@ async fn delete_and_publish_again(client: &Client, is_done: &Cell<bool>) {
     };
     let (world, plan) = (&client.world, Plan::draw(&client.world.random, None));
     for _ in (0..OPERATIONS_MAX).take_while(|_| !is_done.get()) {
-        world.sleep_ms(world.random.between(0, 1_000)).await;
+        world.sleep_ms(world.random.between(0, 2_000)).await;
         let group = Destination::Group([world.random.below(3) as u8; 16]);
         if world.random.chance(400) {
             let fields = json!({ "topic": hex::encode(group.topic()) });
@@ -83,7 +87,12 @@ async fn reshard(world: &Rc<World>, edges: &Rc<Vec<Edge>>, shards: u32) {
     };
     world.note(format!("the operator reshards to {shards}"));
     let dies = world.random.chance(500);
-    while send(world, edges, reshard.clone()).await["stage"] != "done" {
+    loop {
+        match send(world, edges, reshard.clone()).await["stage"].as_str() {
+            Some("done") => return,
+            Some(_) => {}
+            None => world.reshard_faults.after_failure(world),
+        }
         if dies
             && matches!(
                 first_state(world, edges).await.as_str(),

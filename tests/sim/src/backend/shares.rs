@@ -2,7 +2,7 @@
 //! checks read the disks.
 
 use conclave_sql::Row;
-use conclave_topiclog::{command::Body, platform::ObjectName, routing::Routing};
+use conclave_topiclog::{platform::ObjectName, routing::Routing};
 use serde_json::Value;
 
 use super::world::World;
@@ -24,22 +24,18 @@ const SHARED: [&str; 4] = [
     "SELECT * FROM latest_time",
 ];
 
-/// If `request` is the step that commits a reshard, compares every child with its parent.
+/// Compares every child with its parent, unless shard 0 has switched or given up.
 ///
 /// # Panics
 /// A child lacks a row of its share, or has any other.
-pub(super) fn check_before_switch(world: &World, request: &[u8]) {
-    let request = Body::decode(request.to_vec().into()).expect("a step").fields;
-    if request["step"]["Switch"].is_null() {
-        return;
-    }
+pub(super) fn check_before_switch(world: &World, plan: &Value) {
     let read = |shard, statement| world.object(ObjectName::Shard(shard)).disk.read(statement);
     let job = read(0, "SELECT job FROM maintenance")[0].blob(0).expect("bytes");
     let job: Value = serde_json::from_slice(&job).expect("a job");
-    if job["id"] != request["plan"]["id"] || job["phase"]["Resharding"]["stage"] != "Sent" {
+    if job["id"] != plan["id"] || job["phase"]["Resharding"]["stage"] != "Sent" {
         return;
     }
-    let [from, to] = ["from", "to"].map(|name| request["plan"][name].as_u64().expect("a count") as u32);
+    let [from, to] = ["from", "to"].map(|name| plan[name].as_u64().expect("a count") as u32);
     let routing = Routing::initial(to);
     for child in from..to {
         for statement in SPLIT.into_iter().chain(SHARED) {

@@ -35,6 +35,8 @@ use crate::{
 
 /// Virtual milliseconds for which faults are injected, at most.
 const FAULTS_MS_MAX: u64 = 40_000;
+/// The same with reshards, which should both end within it.
+const RESHARD_FAULTS_MS_MAX: u64 = 240_000;
 /// Virtual milliseconds after which, without faults, every request must have ended.
 const SETTLE_MS_MAX: u64 = 300_000;
 /// After this many steps, the simulation is assumed to be in an endless loop.
@@ -174,12 +176,15 @@ fn run(seed: u64, options: &Options) -> Outcome {
     let successes = answers.filter(|came| !matches!(came, Came::Failure(..)));
     Outcome {
         setup: format!("{:>2} shards", world.configuration().shard_count),
-        counts: vec![
+        counts: [
             ("requests".to_owned(), history.attempts.len() as u64),
             ("requests succeeded".to_owned(), successes.count() as u64),
             ("steps".to_owned(), world.executor.steps()),
             ("virtual ms".to_owned(), world.executor.now_ns() / MILLI_NS),
-        ],
+        ]
+        .into_iter()
+        .chain(world.reshard_faults.counts())
+        .collect(),
         violations,
         history: Some(Box::new(history)),
     }
@@ -260,8 +265,14 @@ impl Scenario {
             .executor
             .spawn(workload::watch(watcher, Rc::clone(&self.plan)));
         let are_done = || running.get() == 0;
-        // Each reshard gets its own time under faults.
-        self.run_for(FAULTS_MS_MAX * if self.reshards { 3 } else { 1 }, are_done);
+        self.run_for(
+            if self.reshards {
+                RESHARD_FAULTS_MS_MAX
+            } else {
+                FAULTS_MS_MAX
+            },
+            are_done,
+        );
         stop_faults(&self.world, &self.edges);
         if !self.run_for(SETTLE_MS_MAX, are_done) {
             self.complain(format!("{} clients still wait for an answer", running.get()));

@@ -21,6 +21,7 @@ use super::{
     object::Object,
     planted::Plants,
     receivers::Receivers,
+    reshard_faults::ReshardFaults,
     script::{CallFate, Script},
     speeds::Speeds,
 };
@@ -38,8 +39,7 @@ pub(super) struct World {
     pub(super) configuration: RefCell<Rc<Configuration>>,
     /// The count that a client last heard when it called a shard directly.
     pub(super) shard_count: Cell<u32>,
-    /// Whether any object has received a step of a reshard.
-    pub(super) has_resharded: Cell<bool>,
+    pub(super) reshard_faults: ReshardFaults,
     pub(super) bucket: SimulatedBucket,
     pub(super) receivers: Receivers,
     pub(super) script: Script,
@@ -77,7 +77,7 @@ impl World {
             random,
             shard_count: Cell::new(configuration.shard_count),
             configuration: RefCell::new(Rc::new(configuration)),
-            has_resharded: Cell::default(),
+            reshard_faults: ReshardFaults::default(),
             bucket: SimulatedBucket::default(),
             receivers: Receivers::default(),
             script: Script::default(),
@@ -104,7 +104,9 @@ impl World {
 
     /// Decides at random whether to inject `fault` now.
     pub(super) fn strikes(&self, fault: Fault) -> bool {
-        self.are_faults_on.get() && self.random.chance(self.rates.of(fault))
+        self.are_faults_on.get()
+            && !self.reshard_faults.is_calm(self)
+            && self.random.chance(self.rates.of(fault))
     }
 
     pub(super) fn are_faults_on(&self) -> bool {
@@ -254,8 +256,7 @@ impl World {
             return None;
         }
         if method == "reshard" {
-            self.has_resharded.set(true);
-            super::shares::check_before_switch(self, &request);
+            self.reshard_faults.before_step(self, &request);
         }
         if let Some(speeds) = self.speeds.get() {
             let wait_ns = speeds.enqueue(to, method, self.executor.now_ns());
