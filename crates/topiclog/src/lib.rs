@@ -27,6 +27,7 @@
 //! - [`deployment_record`]: the identifier, the shard count and the Router instance;
 //! - [`placement`]: selects the shards for a publish;
 //! - `keys`: the keys for handles and identifiers;
+//! - `oversize`: the errors for a read that is too large;
 //! - [`answer`]: how objects answer calls.
 
 pub mod activity;
@@ -48,6 +49,7 @@ pub mod isolate;
 mod keys;
 mod meta;
 pub mod moved;
+mod oversize;
 pub mod placement;
 pub mod platform;
 pub mod reshard;

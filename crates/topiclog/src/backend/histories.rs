@@ -16,10 +16,7 @@ use conclave_proto::{
 use futures_util::future::try_join_all;
 use prost::Message as _;
 
-use super::{
-    Backend, CallContext, decode_message,
-    quotas::{SMALL_READ_BYTES, reader},
-};
+use super::{Backend, CallContext, decode_message, quotas::reader, sized_read::SMALL_READ_BYTES};
 use crate::{
     meta::topic_of,
     platform::{ObjectName, Platform},

@@ -3,7 +3,7 @@
 //! - `admission`: checks and charges the caller of each request; `publish_cost` and `transfer` add its other costs;
 //! - [`publish`]: Publish; its [`validation`] reads stored state through [`histories`] and [`lookups`];
 //! - `invitations`: limits the size of an invitation, and names its user for a push;
-//! - [`query`]: Query and QueryNewest;
+//! - [`query`]: Query and QueryNewest; `sized_read` acquires their memory;
 //! - [`inboxes`]: serves GetInboxIds;
 //! - `wallets`: VerifySmartContractWalletSignatures;
 //! - `files`: CreateUpload, and the upload and download of a file;
@@ -34,6 +34,7 @@ mod registry;
 mod rerouting;
 mod reshard;
 mod routes;
+mod sized_read;
 mod streams;
 mod transfer;
 mod validation;
@@ -378,7 +379,7 @@ impl<P: Platform> Backend<P> {
     fn check_response_length(&self, length: usize) -> Result<(), Status> {
         let max = self.configuration.limits.max_response_bytes;
         if length as u64 > max {
-            return Err(crate::shard::too_long(max));
+            return Err(crate::oversize::too_long(max));
         }
         Ok(())
     }

@@ -1,7 +1,4 @@
 //! Query and QueryNewest: calls the shards involved and merges the results (contract section 4).
-//!
-//! The first attempt asks all shards at once, each for an equal part of the memory that the read has acquired. If that is
-//! too little, the next attempt asks one shard after the other for what is left.
 
 use std::collections::BTreeMap;
 
@@ -12,14 +9,10 @@ use conclave_proto::{
     conclave::internal::v1::{self as internal, NewestRequest, PageRequest, PageResponse},
     xmtp::backend::v1::Continuation,
 };
-use futures_util::future::try_join_all;
 use prost::Message as _;
 
-use super::{Backend, CallContext, decode_message, quotas::reader};
-use crate::{
-    platform::{ObjectName, Platform},
-    shard::too_long,
-};
+use super::{Backend, CallContext, decode_message, quotas::reader, sized_read::Answers};
+use crate::platform::{ObjectName, Passed, Platform};
 
 impl<P: Platform> Backend<P> {
     pub(super) async fn query(&self, message: Bytes, context: &CallContext) -> Result<P::Passed, Status> {
@@ -32,80 +25,49 @@ impl<P: Platform> Backend<P> {
             by_shard.entry(shard).or_default().push(to_internal(position));
         }
         if by_shard.is_empty() {
-            let continuation = Some(Continuation { has_more: false });
-            let page = PageResponse {
-                continuation,
-                ..PageResponse::default()
-            };
-            return Ok(passed(&page));
+            return Ok(passed(&empty_page(false)));
         }
-        let read = async |bytes, at_once| {
-            self.read_pages(&by_shard, plan.limit, bytes, at_once, context)
-                .await
-        };
-        self.read_within_memory(context, by_shard.len() > 1, read).await
-    }
-
-    async fn read_pages(
-        &self,
-        by_shard: &BTreeMap<u32, Vec<internal::TopicPosition>>,
-        limit: u32,
-        bytes: u64,
-        at_once: bool,
-        context: &CallContext,
-    ) -> Result<P::Passed, Status> {
-        let max_response_bytes = self.configuration.limits.max_response_bytes;
-        let whole = by_shard.len() == 1;
-        let request = |shard: u32, limit: u32, bytes: u64| {
-            let (positions, max_bytes) = (by_shard[&shard].clone(), bytes.min(max_response_bytes));
+        let shards = Vec::from_iter(by_shard.keys().copied());
+        let request = |shard: u32, limit: u32, max_bytes: u64| {
             PageRequest {
-                positions,
+                positions: by_shard[&shard].clone(),
                 limit,
                 max_bytes,
-                whole,
+                whole: true,
                 reader: reader(context),
             }
             .encode_to_vec()
         };
-        let mut shards = by_shard.keys().copied();
-        if whole && let Some(shard) = shards.next() {
-            return self
-                .call_passing(
-                    ObjectName::Shard(shard),
-                    "page",
-                    request(shard, limit, bytes),
-                    context,
-                )
-                .await;
+        if shards.len() == 1 {
+            let read = async |shard: u32, bytes: u64, _: &[P::Passed]| {
+                let request = request(shard, plan.limit, bytes);
+                self.call_passing(ObjectName::Shard(shard), "page", request, context)
+                    .await
+            };
+            let mut pages = self
+                .read_within_memory(&shards, Answers::Forwarded, read, Passed::length, context)
+                .await?;
+            return Ok(pages.remove(0));
         }
-        let read = async |shard, limit, bytes| -> Result<PageResponse, Status> {
-            let request = request(shard, limit, bytes);
+        let read = async |shard: u32, bytes: u64, pages: &[PageResponse]| -> Result<PageResponse, Status> {
+            let count: usize = pages.iter().map(|page| page.envelopes.len()).sum();
+            let room = plan
+                .limit
+                .saturating_sub(u32::try_from(count).unwrap_or(u32::MAX));
+            if room == 0 {
+                // This shard has refused before, so it has envelopes.
+                return Ok(empty_page(true));
+            }
+            let request = request(shard, room, bytes);
             decode_message(
                 self.call(ObjectName::Shard(shard), "page", request, context)
                     .await?,
             )
         };
-        let mut pages = Vec::new();
-        if at_once {
-            pages =
-                try_join_all(shards.map(|shard| read(shard, limit, bytes / by_shard.len() as u64))).await?;
-        } else {
-            let (mut room, mut bytes_left) = (limit, bytes);
-            for shard in shards {
-                // A full page still has to know whether more is eligible.
-                let page = read(shard, room.max(1), bytes_left).await?;
-                let is_last = page.cut_by_bytes || page.envelopes.len() > room as usize;
-                for stored in &page.envelopes {
-                    room = room.saturating_sub(1);
-                    bytes_left = bytes_left.saturating_sub(stored.envelope.len() as u64);
-                }
-                pages.push(page);
-                if is_last {
-                    break;
-                }
-            }
-        }
-        merge(pages, limit, max_response_bytes).map(|page| passed(&page))
+        let pages = self
+            .read_within_memory(&shards, Answers::Merged, read, PageResponse::encoded_len, context)
+            .await?;
+        Ok(passed(&merge(pages, plan.limit)))
     }
 
     pub(super) async fn query_newest(
@@ -124,38 +86,34 @@ impl<P: Platform> Backend<P> {
                 .or_default()
                 .push(Bytes::copy_from_slice(topic.as_bytes()));
         }
-        let max_response_bytes = self.configuration.limits.max_response_bytes;
-        let read_shard = |shard: &u32, bytes: u64| {
+        let shards = Vec::from_iter(by_shard.keys().copied());
+        let read = async |shard: u32, max_bytes: u64, _: &[Bytes]| {
             let request = NewestRequest {
-                topics: by_shard[shard].clone(),
+                topics: by_shard[&shard].clone(),
                 include_full_envelope: plan.include_full_envelope,
-                max_bytes: bytes.min(max_response_bytes),
+                max_bytes,
                 reader: reader(context),
             };
             self.call(
-                ObjectName::Shard(*shard),
+                ObjectName::Shard(shard),
                 "newest",
                 request.encode_to_vec(),
                 context,
             )
+            .await
         };
+        let parts = self
+            .read_within_memory(&shards, Answers::Merged, read, Bytes::len, context)
+            .await?;
         // Concatenating protobuf messages merges their repeated fields, so no decoding is needed.
-        let read = async |bytes: u64, at_once| {
-            if at_once {
-                let calls = by_shard
-                    .keys()
-                    .map(|shard| read_shard(shard, bytes / by_shard.len() as u64));
-                return Ok(try_join_all(calls).await?.concat());
-            }
-            let (mut parts, mut bytes_left) = (Vec::new(), bytes);
-            for shard in by_shard.keys() {
-                let part = read_shard(shard, bytes_left).await?;
-                bytes_left = bytes_left.saturating_sub(part.len() as u64);
-                parts.push(part);
-            }
-            Ok(parts.concat())
-        };
-        self.read_within_memory(context, true, read).await
+        Ok(parts.concat())
+    }
+}
+
+fn empty_page(has_more: bool) -> PageResponse {
+    PageResponse {
+        continuation: Some(Continuation { has_more }),
+        ..PageResponse::default()
     }
 }
 
@@ -164,27 +122,20 @@ fn passed<R: From<Bytes>>(page: &PageResponse) -> R {
 }
 
 /// Concatenates the shards' pages up to `limit` envelopes, with an exact `has_more`.
-///
-/// Fails if a shard's page hit the byte limit before `limit` was reached, because the full page would be too large for
-/// a response.
-fn merge(pages: Vec<PageResponse>, limit: u32, max_bytes: u64) -> Result<PageResponse, Status> {
+fn merge(pages: Vec<PageResponse>, limit: u32) -> PageResponse {
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
     let mut merged = PageResponse::default();
     let mut has_more = false;
     for page in pages {
         let room = limit - merged.envelopes.len();
-        if page.cut_by_bytes && page.envelopes.len() < room {
-            return Err(too_long(max_bytes));
-        }
         has_more |= page.envelopes.len() > room
-            || page.cut_by_bytes
             || page
                 .continuation
                 .is_some_and(|continuation| continuation.has_more);
         merged.envelopes.extend(page.envelopes.into_iter().take(room));
     }
     merged.continuation = Some(Continuation { has_more });
-    Ok(merged)
+    merged
 }
 
 fn to_internal(position: &TopicPosition) -> internal::TopicPosition {
@@ -204,16 +155,15 @@ mod tests {
 
     use super::*;
 
-    fn page(count: usize, has_more: bool, cut_by_bytes: bool) -> PageResponse {
+    fn page(count: usize, has_more: bool) -> PageResponse {
         PageResponse {
             envelopes: vec![StoredEnvelope::default(); count],
-            continuation: Some(Continuation { has_more }),
-            cut_by_bytes,
+            ..empty_page(has_more)
         }
     }
 
     fn merged(pages: Vec<PageResponse>) -> Option<(usize, bool)> {
-        let merged = merge(pages, 10, 1).ok()?;
+        let merged = merge(pages, 10);
         Some((merged.envelopes.len(), merged.continuation?.has_more))
     }
 
@@ -221,35 +171,9 @@ mod tests {
     #[test]
     fn a_merged_page_is_exact_about_what_is_left() {
         assert_eq!(merged(vec![]), Some((0, false)));
-        assert_eq!(
-            merged(vec![page(4, false, false), page(6, false, false)]),
-            Some((10, false))
-        );
-        assert_eq!(
-            merged(vec![page(4, false, false), page(7, false, false)]),
-            Some((10, true))
-        );
-        assert_eq!(
-            merged(vec![page(10, true, false), page(0, false, false)]),
-            Some((10, true))
-        );
-        assert_eq!(
-            merged(vec![page(10, false, false), page(1, false, false)]),
-            Some((10, true))
-        );
-    }
-
-    // API-283
-    #[test]
-    fn a_page_cut_by_bytes_fails_only_where_its_missing_rows_are_needed() {
-        assert_eq!(
-            merged(vec![page(10, false, false), page(3, false, true)]),
-            Some((10, true))
-        );
-        assert_eq!(
-            merged(vec![page(7, false, false), page(3, false, true)]),
-            Some((10, true))
-        );
-        assert_eq!(merged(vec![page(6, false, false), page(3, false, true)]), None);
+        assert_eq!(merged(vec![page(4, false), page(6, false)]), Some((10, false)));
+        assert_eq!(merged(vec![page(4, false), page(7, false)]), Some((10, true)));
+        assert_eq!(merged(vec![page(10, true), page(0, false)]), Some((10, true)));
+        assert_eq!(merged(vec![page(10, false), page(1, false)]), Some((10, true)));
     }
 }

@@ -7,7 +7,7 @@ use std::cell::RefCell;
 
 use bytes::Bytes;
 use conclave_envelope::request::{AdmittedPublish, publish::overhead_bytes};
-use conclave_grpc_web::{Code, Status};
+use conclave_grpc_web::Status;
 use conclave_limits::{BucketTable, CallerId, Eviction, Lease, Pool, rate_limited};
 
 use super::{Backend, CallContext, receiving::memory_for};
@@ -42,12 +42,6 @@ const WATCHES_MAX: u64 = 256;
 const FILE_BYTES_MAX: u64 = 16 << 20;
 /// The room that calls on WebSockets leave for other calls, in bytes. A request of the default maximum fits into it.
 const SOCKET_CALLS_SPARE_BYTES: u64 = 12 << 20;
-/// What a read acquires first, in bytes, if its caller has little else under way.
-const GENEROUS_READ_BYTES: u64 = 2 << 20;
-/// What a read acquires first otherwise, in bytes.
-pub(super) const SMALL_READ_BYTES: u64 = 64 << 10;
-/// A read that does not fit is repeated with this many times the memory.
-const READ_GROWTH: u64 = 8;
 
 /// The topics of a publish that `Budgets::wide_publish` does not count.
 const FREE_TOPICS: usize = 16;
@@ -191,35 +185,6 @@ impl<P: Platform> Backend<P> {
         self.wait_for(lease, signatures.min(CONCURRENT_REQUESTS) as u64, 0, context)
             .await
             .ok_or_else(|| status::busy("chain_requests"))
-    }
-
-    /// Runs a read whose size is unknown. `read` gets the bytes that it may load, and fails with OUT_OF_RANGE if it needs
-    /// more. It then runs again with more, up to `max_response_bytes`. Its second argument is true on the first run.
-    /// Merging the answers of several shards copies them, so such a read acquires twice as much.
-    pub(super) async fn read_within_memory<T>(
-        &self,
-        context: &CallContext,
-        is_merged: bool,
-        read: impl AsyncFn(u64, bool) -> Result<T, Status>,
-    ) -> Result<T, Status> {
-        let max_bytes = self.configuration.limits.max_response_bytes;
-        let has_plenty = self.memory(context).room() >= 6 * GENEROUS_READ_BYTES;
-        let mut bytes = if has_plenty {
-            GENEROUS_READ_BYTES
-        } else {
-            SMALL_READ_BYTES
-        };
-        let mut is_first = true;
-        loop {
-            let _memory = self
-                .acquire_memory(if is_merged { 2 * bytes } else { bytes }, context)
-                .await?;
-            match read(bytes, is_first).await {
-                Err(status) if status.code == Code::OutOfRange && (is_first || bytes < max_bytes) => {}
-                result => return result,
-            }
-            (bytes, is_first) = ((bytes * READ_GROWTH).min(max_bytes), false);
-        }
     }
 
     /// Limits publishes to many topics. Each one keeps all shards busy at once, which no queue can make fair.

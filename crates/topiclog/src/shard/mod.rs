@@ -210,11 +210,11 @@ impl<P: ObjectPlatform> Shard<P> {
             limit: request.limit,
             max_bytes: request.max_bytes,
         };
-        let mut page =
-            read::page(self.platform.sql(), &request.positions, bounds).map_err(status::from_sql_error)?;
-        if request.whole && page.cut_by_bytes {
-            return Err(too_long(self.configuration.limits.max_response_bytes));
-        }
+        let sql = self.platform.sql();
+        let mut page = match request.whole {
+            true => read::whole_page(sql, &request.positions, bounds).map_err(status::from_sql_error)??,
+            false => read::page(sql, &request.positions, bounds).map_err(status::from_sql_error)?,
+        };
         self.fill_envelopes(page.envelopes.iter_mut(), &request.reader)
             .await?;
         Ok(PageResponse {
@@ -230,8 +230,7 @@ impl<P: ObjectPlatform> Shard<P> {
         self.deployment_record.ensure().await?;
         let (full, max_bytes) = (request.include_full_envelope, request.max_bytes);
         let mut results = read::newest(self.platform.sql(), &request.topics, full, max_bytes)
-            .map_err(status::from_sql_error)?
-            .ok_or_else(|| too_long(self.configuration.limits.max_response_bytes))?;
+            .map_err(status::from_sql_error)??;
         let mut bodies = results
             .iter_mut()
             .filter_map(|result| result.meta.as_ref().zip(result.envelope.as_mut()));
@@ -261,11 +260,4 @@ impl<P: ObjectPlatform> Shard<P> {
         }
         self.ids.with_local(|allocator| status_of(&record, allocator))
     }
-}
-
-/// Returns the error for an oversized response (API-282, API-283).
-pub(crate) fn too_long(max_response_bytes: u64) -> Status {
-    Status::out_of_range(format!(
-        "the response is longer than max_response_bytes, {max_response_bytes}; ask for less"
-    ))
 }

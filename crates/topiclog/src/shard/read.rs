@@ -1,5 +1,5 @@
 //! A shard's read queries: pages after cursors, newest envelopes and heads. Each read is synchronous, so it sees one
-//! snapshot. Start at `page`. An archived envelope counts with its true size, but comes with an empty body.
+//! snapshot. Start at `whole_page`. An archived envelope counts with its true size, but comes with an empty body.
 //!
 //! A page joins a JSON list of topics to the tables. It needs no ORDER BY: order matters only within a topic, and the
 //! index provides that. Its size is queried first, so that the object never loads more bodies than it may send.
@@ -15,7 +15,7 @@ use conclave_proto::{
 use conclave_sql::{INTEGER_MAX, Row, Sql, SqlError, Value};
 
 use super::{joined, rows};
-use crate::meta;
+use crate::{meta, oversize::Oversize};
 
 /// Topics per JSON parameter. About 800 KiB with 33-byte topics and cursors, well under the 2 MB value limit.
 const TOPICS_PER_STATEMENT: usize = 8_192;
@@ -129,43 +129,111 @@ pub(super) struct Page {
     pub(super) cut_by_bytes: bool,
 }
 
-/// Reads the envelopes after each cursor, oldest first and topic by topic, up to `bounds`.
+/// A page that is measured, and not loaded yet.
+#[derive(Default)]
+struct MeasuredPage<'a> {
+    parts: Vec<Part<'a>>,
+    has_more: bool,
+    cut_by_bytes: bool,
+}
+
+/// The envelopes that one statement loads.
+struct Part<'a> {
+    positions: &'a [TopicPosition],
+    /// `positions` as JSON.
+    list: Value,
+    count: u64,
+    /// The size of the bodies. It may include the one envelope after the page, which showed that there are more.
+    bytes: u64,
+}
+
+/// Reads the envelopes after each cursor, oldest first and topic by topic, up to the limit of `bounds`. Loads nothing if
+/// their bodies exceed its bytes.
+pub(super) fn whole_page(
+    sql: &impl Sql,
+    positions: &[TopicPosition],
+    bounds: PageBounds,
+) -> Result<Result<Page, Oversize>, SqlError> {
+    let any_size = PageBounds {
+        max_bytes: u64::MAX,
+        ..bounds
+    };
+    let mut page = MeasuredPage::measure(sql, positions, any_size)?;
+    // The envelope after the page must not cause a refusal.
+    if page.bytes() > bounds.max_bytes
+        && page.has_more
+        && let Some(last) = page.parts.last_mut()
+    {
+        last.bytes = measure(sql, &last.list, last.count, u64::MAX)?.unsigned(2)?;
+    }
+    match page.bytes() {
+        bytes if bytes > bounds.max_bytes => Ok(Err(Oversize { bytes })),
+        _ => page.load(sql).map(Ok),
+    }
+}
+
+/// Like [`whole_page`], but the page ends before the first envelope that exceeds the bytes.
 pub(super) fn page(
     sql: &impl Sql,
     positions: &[TopicPosition],
     bounds: PageBounds,
 ) -> Result<Page, SqlError> {
-    let mut page = Page::default();
-    let mut bytes_left = bounds.max_bytes;
-    // The first topics often fill a short page. The others then need not be encoded and parsed.
-    let first_count = (bounds.limit as usize)
-        .saturating_add(1)
-        .clamp(FIRST_TOPICS_MIN, TOPICS_PER_STATEMENT);
-    let (first, rest) = positions.split_at(first_count.min(positions.len()));
-    for chunk in std::iter::once(first).chain(rest.chunks(TOPICS_PER_STATEMENT)) {
-        let room = u64::from(bounds.limit).saturating_sub(page.envelopes.len() as u64);
-        let list = Value::from(positions_to_json(chunk));
-        let size = measure(sql, &list, room + 1, bytes_left)?;
-        let (eligible, fitting) = (size.unsigned(0)?, size.unsigned(1)?);
-        let taken = eligible.min(room).min(fitting);
-        if taken > 0 {
-            let is_short = size.unsigned(2)? + taken * joined::HEAD_BYTES <= joined::BYTES_MAX;
-            let parameters = [list, Value::integer(taken)?];
-            let envelopes = match is_short {
-                true => joined::cut(sql.query_blob(PAGE_JOINED, &parameters)?, chunk)?,
-                // Too long for one value, so read row by row.
-                false => to_envelopes(sql.query(PAGE, &parameters)?, chunk)?,
-            };
-            bytes_left = bytes_left.saturating_sub(size.unsigned(2)?);
-            page.envelopes.extend(envelopes);
+    MeasuredPage::measure(sql, positions, bounds)?.load(sql)
+}
+
+impl<'a> MeasuredPage<'a> {
+    fn measure(sql: &impl Sql, positions: &'a [TopicPosition], bounds: PageBounds) -> Result<Self, SqlError> {
+        let mut page = Self::default();
+        let mut room = u64::from(bounds.limit);
+        // The first topics often fill a short page. The others then need not be encoded and parsed.
+        let first_count = (bounds.limit as usize)
+            .saturating_add(1)
+            .clamp(FIRST_TOPICS_MIN, TOPICS_PER_STATEMENT);
+        let (first, rest) = positions.split_at(first_count.min(positions.len()));
+        for positions in std::iter::once(first).chain(rest.chunks(TOPICS_PER_STATEMENT)) {
+            let list = Value::from(positions_to_json(positions));
+            let size = measure(sql, &list, room + 1, bounds.max_bytes - page.bytes())?;
+            let (eligible, fitting, bytes) = (size.unsigned(0)?, size.unsigned(1)?, size.unsigned(2)?);
+            let count = eligible.min(room).min(fitting);
+            if count > 0 {
+                page.parts.push(Part {
+                    positions,
+                    list,
+                    count,
+                    bytes,
+                });
+            }
+            page.has_more = eligible > room;
+            page.cut_by_bytes = count < eligible.min(room);
+            if page.has_more || page.cut_by_bytes {
+                break;
+            }
+            room -= count;
         }
-        page.has_more = eligible > room;
-        page.cut_by_bytes = taken < eligible.min(room);
-        if page.has_more || page.cut_by_bytes {
-            break;
-        }
+        Ok(page)
     }
-    Ok(page)
+
+    fn bytes(&self) -> u64 {
+        self.parts.iter().map(|part| part.bytes).sum()
+    }
+
+    fn load(self, sql: &impl Sql) -> Result<Page, SqlError> {
+        let mut envelopes = Vec::new();
+        for part in self.parts {
+            let is_short = part.bytes + part.count * joined::HEAD_BYTES <= joined::BYTES_MAX;
+            let parameters = [part.list, Value::integer(part.count)?];
+            envelopes.extend(match is_short {
+                true => joined::cut(sql.query_blob(PAGE_JOINED, &parameters)?, part.positions)?,
+                // Too long for one value, so read row by row.
+                false => to_envelopes(sql.query(PAGE, &parameters)?, part.positions)?,
+            });
+        }
+        Ok(Page {
+            envelopes,
+            has_more: self.has_more,
+            cut_by_bytes: self.cut_by_bytes,
+        })
+    }
 }
 
 /// Returns the row of [`PAGE_SIZE`]. Its running sum is slow, and only a page that exceeds `max_bytes` needs it.
@@ -197,25 +265,27 @@ pub(super) fn to_envelopes(rows: Vec<Row>, chunk: &[TopicPosition]) -> Result<Ve
         .collect()
 }
 
-/// The newest envelope of each topic that has one, or `None` when their bodies exceed `max_bytes`.
+/// The newest envelope of each topic that has one. Loads nothing if their bodies exceed `max_bytes`.
 pub(super) fn newest(
     sql: &impl Sql,
     topics: &[Bytes],
     include_full_envelope: bool,
     max_bytes: u64,
-) -> Result<Option<Vec<stored_newest::Result>>, SqlError> {
-    let mut results = Vec::new();
-    let mut bytes_left = max_bytes;
-    for chunk in topics.chunks(TOPICS_PER_STATEMENT) {
-        let list = Value::from(topics_to_json(chunk));
-        if include_full_envelope {
-            let rows = sql.query(NEWEST_BYTES, std::slice::from_ref(&list))?;
-            let bytes = rows.first().map_or(Ok(0), |row| row.unsigned(0))?;
-            let Some(left) = bytes_left.checked_sub(bytes) else {
-                return Ok(None);
-            };
-            bytes_left = left;
+) -> Result<Result<Vec<stored_newest::Result>, Oversize>, SqlError> {
+    let chunks = topics.chunks(TOPICS_PER_STATEMENT);
+    let lists = Vec::from_iter(chunks.clone().map(|chunk| Value::from(topics_to_json(chunk))));
+    if include_full_envelope {
+        let mut bytes = 0;
+        for list in &lists {
+            let rows = sql.query(NEWEST_BYTES, std::slice::from_ref(list))?;
+            bytes += rows.first().map_or(Ok(0), |row| row.unsigned(0))?;
         }
+        if bytes > max_bytes {
+            return Ok(Err(Oversize { bytes }));
+        }
+    }
+    let mut results = Vec::new();
+    for (chunk, list) in chunks.zip(lists) {
         let statement = if include_full_envelope {
             NEWEST_FULL
         } else {
@@ -234,7 +304,7 @@ pub(super) fn newest(
             });
         }
     }
-    Ok(Some(results))
+    Ok(Ok(results))
 }
 
 /// The head of each topic, in the order given; 0 for one without envelopes.

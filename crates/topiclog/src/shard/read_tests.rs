@@ -156,6 +156,24 @@ fn bytes_end_a_page_before_the_envelope_that_exceeds_them() {
     assert_eq!(read(5, 0), (0, true, true));
 }
 
+// API-283
+#[test]
+fn a_whole_page_is_refused_with_the_exact_size_of_its_bodies() {
+    let database = database();
+    fill(&database, 1, 10);
+    let positions = [TopicPosition {
+        topic: topic(1),
+        after: 0,
+    }];
+    let read = |limit, max_bytes| {
+        let page = whole_page(&database, &positions, PageBounds { limit, max_bytes }).expect("read");
+        page.map(|page| (page.envelopes.len(), page.has_more))
+    };
+    assert_eq!(read(5, 5), Ok((5, true)));
+    assert_eq!(read(5, 4), Err(Oversize { bytes: 5 }));
+    assert_eq!(read(99, 0), Err(Oversize { bytes: 10 }));
+}
+
 // API-240
 #[test]
 fn a_list_of_topics_longer_than_one_statement_takes_reads_as_one() {
@@ -193,9 +211,12 @@ fn a_list_of_topics_longer_than_one_statement_takes_reads_as_one() {
         newest(&database, &topics, true, 20_000)
             .expect("read")
             .map(|found| found.len()),
-        Some(20_000)
+        Ok(20_000)
     );
-    assert_eq!(newest(&database, &topics, true, 19_999), Ok(None));
+    assert_eq!(
+        newest(&database, &topics, true, 19_999),
+        Ok(Err(Oversize { bytes: 20_000 }))
+    );
 }
 
 // API-222

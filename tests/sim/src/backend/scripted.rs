@@ -245,6 +245,12 @@ impl Deployment {
         objects.iter().map(|object| object.disk.statements.get()).sum()
     }
 
+    /// How many bytes of blobs all objects have loaded from SQLite.
+    pub fn loaded_bytes(&self) -> usize {
+        let objects = self.world.objects();
+        objects.iter().map(|object| object.disk.loaded_bytes.get()).sum()
+    }
+
     /// How many table rows the object has written.
     pub fn rows_written(&self, name: ObjectName) -> u64 {
         self.world.object(name).disk.rows_written()

@@ -29,6 +29,8 @@ pub(super) struct Disk {
     pub(super) syncs: Cell<u64>,
     /// How many statements the object ran.
     pub(super) statements: Cell<usize>,
+    /// The bytes of all blobs that its statements returned.
+    pub(super) loaded_bytes: Cell<usize>,
 }
 
 impl Default for Disk {
@@ -41,6 +43,7 @@ impl Default for Disk {
             owner: Cell::default(),
             syncs: Cell::default(),
             statements: Cell::default(),
+            loaded_bytes: Cell::default(),
         }
     }
 }
@@ -225,6 +228,11 @@ impl Sql for View {
         );
         self.disk.statements.set(self.disk.statements.get() + 1);
         let rows = self.database.borrow().query(statement, parameters)?;
+        for value in rows.iter().cloned().flat_map(Row::into_values) {
+            if let Value::Blob(blob) = value {
+                self.disk.loaded_bytes.update(|bytes| bytes + blob.len());
+            }
+        }
         if !statement.starts_with("SELECT") && !statement.starts_with("EXPLAIN") {
             self.push(Change::Statement {
                 text: statement.into(),

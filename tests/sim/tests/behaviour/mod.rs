@@ -29,6 +29,7 @@ mod push_load;
 mod push_requests;
 mod query;
 mod quotas;
+mod read_once;
 mod recipients;
 mod reshard;
 mod reshard_copy;

@@ -1,0 +1,124 @@
+//! Tests that a read which needs more memory than it first acquired still loads each row once.
+
+use std::ops::Range;
+
+use conclave_grpc_web::Code;
+use conclave_proto::xmtp::backend::v1::{
+    QueryNewestRequest, QueryRequest, Topic,
+    query_service::{Query, QueryNewest},
+};
+use conclave_topiclog::platform::ObjectName;
+
+use super::{
+    archive::{SHARD, assert_at_rest, world_with},
+    budgets::by,
+    client::*,
+    world::{CallFate, World},
+};
+
+/// Publishes an envelope of `bytes` for each of `fills` on `shard`, and returns their topic.
+fn fill(world: &World, shard: u32, fills: Range<u8>, bytes: usize) -> Vec<u8> {
+    let group = group_on(world, shard, 0);
+    let envelopes = fills.map(|fill| message_of(&group, APPLICATION, &vec![fill; bytes]));
+    world.publish(envelopes.collect()).expect("stored");
+    group_topic(&group)
+}
+
+fn page_of(topics: &[Vec<u8>], limit: u32) -> QueryRequest {
+    let queries = topics.iter().map(|topic| query_of(topic, 0)).collect();
+    QueryRequest { queries, limit }
+}
+
+/// The bytes that `read` loads from SQLite.
+fn loaded_by(world: &World, read: impl FnOnce()) -> usize {
+    let before = world.loaded_bytes();
+    read();
+    world.loaded_bytes() - before
+}
+
+// API-240
+#[test]
+fn four_reads_at_a_time_load_each_page_once() {
+    let loads_in_percent = [(1, 60), (1, 100), (4, 15)].map(|(shards, count)| {
+        let world = World::new(shards);
+        let topics = Vec::from_iter((0..shards).map(|shard| fill(&world, shard, 0..count, 10_000)));
+        let backend = world.client();
+        let read = || call::<Query>(&backend, &page_of(&topics, 100), by("alice"));
+        let expected = world.run(read()).expect("a page");
+        let alone = loaded_by(&world, || assert!(world.run(read()).is_ok()));
+        let together = loaded_by(&world, || {
+            world.on_method("page", CallFate::HoldAnswer);
+            let pages = [(); 4].map(|()| world.start(read()));
+            world.settle();
+            world.without_faults();
+            world.let_answers_go();
+            world.settle();
+            assert!(pages.iter().all(|page| page.take() == Some(Ok(expected.clone()))));
+        });
+        (100 * together).div_ceil(4 * alone)
+    });
+    assert_eq!(loads_in_percent, [100; 3]);
+}
+
+// API-240, API-283
+#[test]
+fn only_the_shard_that_refused_is_asked_again_and_archived_bodies_load_once() {
+    let world = world_with(true, |configuration| configuration.shard_count = 4);
+    let topics = [fill(&world, 0, 0..1, 20_000), fill(&world, 1, 0..1, 900_000)];
+    assert_at_rest(&world, 2);
+    world.bucket().requests.set(0);
+    let backend = world.client();
+    let mut held = backend.memory(&by("alice"));
+    held.resize(held.room() / 2);
+
+    let page = world.run(call::<Query>(&backend, &page_of(&topics, 9), by("alice")));
+    assert_eq!(page.expect("a page").envelopes.len(), 2);
+    let request = QueryNewestRequest {
+        topics: topics.map(|topic| Topic { topic: topic.into() }).into(),
+        include_full_envelope: true,
+    };
+    let newest = world.run(call::<QueryNewest>(&backend, &request, by("alice")));
+    assert_eq!(newest.expect("results").results.len(), 2);
+
+    let calls = |method| [0, 1].map(|shard| world.calls(ObjectName::Shard(shard), method));
+    assert_eq!(
+        (calls("page"), calls("newest"), world.bucket().requests.get()),
+        ([1, 2], [1, 2], 4)
+    );
+}
+
+// API-283
+#[test]
+fn a_page_that_no_response_can_hold_takes_one_call_and_loads_nothing() {
+    let world = world_with(false, |configuration| {
+        configuration.limits.max_response_bytes = 80_000;
+    });
+    // A shard reads a long list of topics in parts, and the first part alone would fit.
+    let topics = Vec::from_iter((0..40).map(|n| group_topic(&group(n))));
+    let envelopes = [0, 39].map(|n| message_of(&group(n), APPLICATION, &vec![7; 50_000]));
+    world.publish(envelopes.into()).expect("stored");
+    let loaded = loaded_by(&world, || {
+        let refusal = world.call::<Query>(&page_of(&topics, 2)).expect_err("too long");
+        assert_eq!((refusal.code, refusal.details.len()), (Code::OutOfRange, 0));
+    });
+    assert_eq!((world.calls(SHARD, "page"), loaded), (1, 0));
+}
+
+// API-240
+#[test]
+fn a_page_that_grows_after_its_refusal_is_complete() {
+    let world = World::new(1);
+    let topics = [fill(&world, 0, 0..1, 100_000)];
+    let backend = world.client();
+    let mut held = backend.memory(&by("alice"));
+    held.resize(held.room() / 2);
+    world.on_method("page", CallFate::HoldAnswer);
+    let page = world.start(call::<Query>(&backend, &page_of(&topics, 9), by("alice")));
+    world.settle();
+    fill(&world, 0, 1..3, 100_000);
+    world.without_faults();
+    world.let_answers_go();
+    world.settle();
+    let page = page.take().expect("an answer").expect("a page");
+    assert_eq!((page.envelopes.len(), world.calls(SHARD, "page")), (3, 3));
+}
