@@ -40,7 +40,9 @@ pub(super) struct PendingRead {
 }
 
 impl Session {
-    pub(super) fn take_page(&mut self, link_index: usize, page: Page) -> Result<(), Status> {
+    pub(super) fn take_page(&mut self, link_index: usize, page: Page, now_ns: u64) -> Result<(), Status> {
+        let bytes = page.encoded_len();
+        self.charges.pay_page(bytes);
         // Ignore a duplicate page or the answer to an abandoned read. Its envelopes were queued or will be reread.
         let is_answer = |read: &mut PendingRead| (read.id, read.link_index) == (page.id, link_index);
         if let Some(delay_ms) = page.delay_ms
@@ -48,6 +50,9 @@ impl Session {
         {
             self.give_read_up(link_index);
             self.charges.read_delay_ms = Some(u32::try_from(delay_ms).unwrap_or(u32::MAX));
+        }
+        if self.read.as_mut().is_some_and(is_answer) && !self.admit_page(bytes, now_ns) {
+            self.give_read_up(link_index);
         }
         let Some(read) = self.read.take_if(is_answer) else {
             return Ok(());
@@ -102,19 +107,19 @@ impl Session {
     }
 
     /// Takes a shard's new envelopes, and pays for each, whether it is delivered or not.
-    pub(super) fn take_push(&mut self, push: Push) -> Result<(), Status> {
+    pub(super) fn take_push(&mut self, push: Push, now_ns: u64) -> Result<(), Status> {
         let mut skipped_bytes = 0;
         for link in push.links {
             let bytes = link.encoded_len();
-            if !self.take_link(link, bytes)? {
+            if !self.take_link(link, bytes, now_ns)? {
                 skipped_bytes += bytes.next_multiple_of(1_024);
             }
         }
         self.charges.pay_skipped(skipped_bytes)
     }
 
-    /// Returns whether the envelope was delivered.
-    fn take_link(&mut self, link: Link, bytes: usize) -> Result<bool, Status> {
+    /// Returns whether the envelope was paid as a live delivery.
+    fn take_link(&mut self, link: Link, bytes: usize, now_ns: u64) -> Result<bool, Status> {
         let stored = link.stored.unwrap_or_default();
         let Some(id) = self.registrations.find(topic_of(&stored)) else {
             return Ok(false);
@@ -127,14 +132,17 @@ impl Session {
             return Ok(false);
         }
         let is_next = !registration.is_behind() && link.previous <= registration.delivered;
-        let is_delivered = registration.is_live && is_next && self.charges.pay_live(bytes);
-        if is_delivered {
+        let is_due = registration.is_live && is_next;
+        // A lack of memory must not use up the bucket for skipped envelopes, because that ends streams.
+        let is_paid = (is_due || self.memory.lag.is_lagging()) && self.charges.pay_live(bytes);
+        if is_due && is_paid && self.admit(bytes, now_ns) {
             self.output.push_live(stored)?;
             self.registrations.deliver(id, sequence_id);
         } else {
             self.registrations.want(id, sequence_id);
         }
-        Ok(is_delivered)
+        self.check_lag(bytes)?;
+        Ok(is_paid)
     }
 
     /// Abandons the shard's pending read and puts its topics back at the front of the queue.
@@ -171,8 +179,11 @@ impl Session {
             });
             asked.push((id, registration.wanted));
         }
-        let Some(link_index) = link_index else { return };
-        self.charges.read_delay_ms = self.memory.begin_read().err();
+        let Some(link_index) = link_index else {
+            self.memory.lag.caught_up();
+            return;
+        };
+        self.charges.read_delay_ms = self.begin_read().err();
         if self.charges.read_delay_ms.is_some() || !self.charges.pay_read() {
             self.memory.end_read();
             for (id, _) in asked.into_iter().rev() {

@@ -26,7 +26,7 @@ pub(crate) struct Charges {
     meter: Meter,
     /// The rent paid for this period.
     paid: usize,
-    /// Set while catch-up waits for the rate limit, or for the reads of other streams.
+    /// Set while catch-up waits for the rate limit, for memory, or for the reads of other streams.
     pub(super) read_delay_ms: Option<u32>,
 }
 
@@ -141,7 +141,7 @@ impl ChargeTimers {
             && has_passed(&mut self.read, delay_ms)
         {
             session.charges.read_delay_ms = None;
-            session.plan_reads();
+            session.resume_reads(platform.now_ns())?;
         }
         Ok(())
     }

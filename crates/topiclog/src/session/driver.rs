@@ -269,8 +269,9 @@ impl<P: Platform> Shared<P> {
             while let Poll::Ready(message) = upstream.poll_receive(context) {
                 let message =
                     message.ok_or_else(|| Status::unavailable("the connection to a shard was lost"))?;
-                self.session.receive(link_index, message)?;
-                self.session.check_memory(self.platform.now_ns())?;
+                let now_ns = self.platform.now_ns();
+                self.session.receive(link_index, message, now_ns)?;
+                self.session.check_memory(now_ns)?;
                 taken += 1;
                 if taken == MESSAGES_PER_POLL {
                     may_have_more = true;

@@ -202,18 +202,15 @@ impl Session {
     }
 
     /// Handles a message from the shard at `link_index`. An error ends the stream.
-    pub(super) fn receive(&mut self, link_index: usize, message: Vec<u8>) -> Result<(), Status> {
+    pub(super) fn receive(&mut self, link_index: usize, message: Vec<u8>, now_ns: u64) -> Result<(), Status> {
         let message = FromShard::decode(Bytes::from(message))
             .map_err(|_| Status::internal("a message of a shard does not decode"))?
             .message
             .ok_or_else(|| answer::versions_differ("a shard's message is of an unknown kind"))?;
         match message {
             Incoming::Registered(registered) => self.take_registered(link_index, registered)?,
-            Incoming::Page(page) => {
-                self.charges.pay_page(page.encoded_len());
-                self.take_page(link_index, page)?;
-            }
-            Incoming::Push(push) => self.take_push(push)?,
+            Incoming::Page(page) => self.take_page(link_index, page, now_ns)?,
+            Incoming::Push(push) => self.take_push(push, now_ns)?,
             Incoming::Reintroduce(_) => self.reintroduce(link_index),
             Incoming::Stored(stored) => self.pending_publishes.answer(stored.id, stored.answer),
             Incoming::Failure(failure) => return Err(answer::from_failure(failure)),

@@ -6,6 +6,7 @@
 //! - `catch_up`: delivers history and new envelopes;
 //! - `charges`: applies the caller's rate limits;
 //! - `memory`, `slots`: count the session's memory, and store its topics compactly;
+//! - `lag`: decides whether a stream without memory waits or ends;
 //! - `outbox`: queues messages to the shards, with pauses for other calls;
 //! - `pending_publishes`: the client's publishes that wait on the connections to the shards;
 //! - `output`, `frames`: the bounded queue to the client, and the control frames;
@@ -16,6 +17,7 @@ mod charges;
 mod driver;
 mod frame_limiter;
 mod frames;
+mod lag;
 mod liveness;
 mod machine;
 pub(crate) mod memory;

@@ -82,6 +82,11 @@ impl Output {
         self.bytes
     }
 
+    /// The limit of [`Output::bytes`].
+    pub(super) fn bytes_max(&self) -> usize {
+        self.bytes_max
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.items.is_empty()
     }

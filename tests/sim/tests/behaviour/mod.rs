@@ -41,6 +41,7 @@ mod signer;
 mod spanning;
 mod spanning_faults;
 mod stream_charges;
+mod stream_lag;
 mod streams;
 mod streams_faults;
 mod subscribe;

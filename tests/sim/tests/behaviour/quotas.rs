@@ -137,7 +137,7 @@ fn a_read_that_needs_more_memory_than_it_first_acquired_is_complete() {
 
 // API-254, API-281
 #[test]
-fn unread_streams_end_at_their_callers_quota_and_return_its_memory() {
+fn unread_streams_stay_within_their_callers_quota_and_return_its_memory() {
     let world = World::new(1);
     let backend = world.client();
     let quota = backend.memory(&by("eve")).room();
@@ -148,20 +148,15 @@ fn unread_streams_end_at_their_callers_quota_and_return_its_memory() {
     }
     world.settle();
     (0..4).for_each(|fill| publish_large(&world, &group(0), fill));
-    let endings = streams
-        .each_mut()
-        .map(|stream| stream.frames(&world).1.and_then(Result::err));
-    assert_eq!(endings[0], None);
-    assert_eq!(
-        endings.iter().flatten().map(category).collect::<Vec<_>>(),
-        ["memory"; 3]
-    );
+    assert!((1..quota / 3).contains(&backend.memory(&by("eve")).room()));
+    let delivered = super::subscribe::delivered(&streams[0].frames(&world).0);
+    assert_eq!(delivered[&group_topic(&group(0))].len(), 4);
     drop(streams);
     assert_eq!(backend.memory(&by("eve")).room(), quota);
 }
 
 /// Opens a stream of `name` on `group`. It is read only when the test asks for its frames.
-fn subscribe(world: &World, backend: &Rc<Backend<Worker>>, name: &str, group: &GroupId) -> Duplex {
+pub(crate) fn subscribe(world: &World, backend: &Rc<Backend<Worker>>, name: &str, group: &GroupId) -> Duplex {
     let mut stream = open(world, backend, name);
     stream.update(1, vec![query_of(&group_topic(group), 0)], &[]);
     stream.frames(world);

@@ -174,7 +174,7 @@ impl Stream {
         let message = FromShard {
             message: Some(message),
         };
-        self.session.receive(0, message.encode_to_vec())
+        self.session.receive(0, message.encode_to_vec(), 0)
     }
 
     /// Delivers a message from the shard at `link_index`.
@@ -183,7 +183,7 @@ impl Stream {
             message: Some(message),
         };
         self.session
-            .receive(link_index, message.encode_to_vec())
+            .receive(link_index, message.encode_to_vec(), 0)
             .expect("taken");
     }
 

@@ -117,8 +117,11 @@ fn a_shard_that_breaks_its_word_fails_the_stream() {
     };
     assert_eq!(code_of(Incoming::Failure(failure)), Some(Code::Unavailable));
     let mut stream = started(&[0], &[3]);
-    assert_eq!(code(stream.session.receive(0, vec![0xff])), Some(Code::Internal));
-    let of_a_later_version = started(&[0], &[3]).session.receive(0, vec![15 << 3, 1]);
+    assert_eq!(
+        code(stream.session.receive(0, vec![0xff], 0)),
+        Some(Code::Internal)
+    );
+    let of_a_later_version = started(&[0], &[3]).session.receive(0, vec![15 << 3, 1], 0);
     assert_eq!(code(of_a_later_version), Some(Code::Unavailable));
 }
 

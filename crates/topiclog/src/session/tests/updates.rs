@@ -89,7 +89,7 @@ fn an_update_over_several_shards_waits_for_every_one_of_them() {
         };
         stream
             .session
-            .receive(link_index, message.encode_to_vec())
+            .receive(link_index, message.encode_to_vec(), 0)
             .expect("taken");
     }
     assert_eq!(stream.frames(), [Shown::Applied(1, adds)]);

@@ -1,0 +1,115 @@
+//! Tests streams whose caller has no memory for new envelopes: which of them catch up, and which end.
+
+use conclave_grpc_web::Code;
+
+use super::{
+    archive::world_with,
+    budgets::{by, category},
+    client::*,
+    quotas::subscribe,
+    subscribe::delivered,
+    world::World,
+};
+
+/// The tests use a tenth of the real sizes: of an envelope, of a stream's queue and of a caller's quota.
+const ENVELOPE_BYTES: usize = 100_000;
+const QUOTA_BYTES: u64 = 1_600_000;
+
+fn small_world() -> World {
+    world_with(false, |configuration| {
+        configuration.stream_output_bytes_max /= 10;
+        // Less than four streams get, so that the charges of stalled ones could end the one that is read.
+        configuration
+            .rates
+            .set("TRANSFER", "2400/3600")
+            .expect("valid rates");
+    })
+}
+
+/// Publishes three envelopes at once, and returns their ids.
+fn publish_burst(world: &World, number: u8) -> Vec<u64> {
+    let envelope = |n| message_of(&group(0), APPLICATION, &vec![3 * number + n; ENVELOPE_BYTES]);
+    let stored = world.publish((0..3).map(envelope).collect());
+    ids(&stored.expect("stored"))
+}
+
+/// Takes the envelopes that are ready, and returns their ids. The stream must stay open.
+#[track_caller]
+fn read(world: &World, stream: &mut Duplex) -> Vec<u64> {
+    let mut received = Vec::new();
+    // A stream with little room reads its next page only when its client asks for more.
+    loop {
+        let (frames, ending) = stream.frames(world);
+        assert_eq!(ending, None);
+        if frames.is_empty() {
+            return received;
+        }
+        received.extend(delivered(&frames).into_values().flatten());
+    }
+}
+
+// API-254, API-281
+#[test]
+fn of_four_streams_the_one_that_is_read_gets_everything_and_the_stalled_ones_end() {
+    for index in 0..4 {
+        let world = small_world();
+        let backend = world.client();
+        let mut held = backend.memory(&by("office"));
+        held.resize(held.room() - QUOTA_BYTES);
+        let mut stalled = Vec::from_iter((0..4).map(|_| subscribe(&world, &backend, "office", &group(0))));
+        let mut reading = stalled.remove(index);
+        let (mut sent, mut received) = (Vec::new(), Vec::new());
+        for number in 0..6 {
+            // The caller's own request holds its bytes twice, until the envelopes have reached the streams.
+            let mut request = backend.memory(&by("office"));
+            request.resize(6 * ENVELOPE_BYTES as u64);
+            sent.extend(publish_burst(&world, number));
+            drop(request);
+            received.extend(read(&world, &mut reading));
+        }
+        assert_eq!(world.open_streams(0), 1);
+        world.advance_ms(100);
+        received.extend(read(&world, &mut reading));
+        assert_eq!(received, sent);
+        for stream in &mut stalled {
+            let failure = stream.frames(&world).1.and_then(Result::err).expect("a failure");
+            assert_eq!(failure.code, Code::ResourceExhausted);
+            assert!(failure.message.contains("does not read"), "{failure}");
+        }
+    }
+}
+
+// API-254, API-281
+#[test]
+fn a_stream_that_waits_for_memory_evicts_a_stalled_one_of_its_caller_and_none_of_another() {
+    let world = small_world();
+    let backend = world.client();
+    let [mut other, mut own] = ["alice", "eve"].map(|name| subscribe(&world, &backend, name, &group(0)));
+    let sent = [0, 1].map(|number| publish_burst(&world, number)).concat();
+    let mut held = backend.memory(&by("eve"));
+    held.resize(held.room() - 50_000);
+    let mut waiting = subscribe(&world, &backend, "eve", &group(0));
+    let loaded = world.loaded_bytes();
+    world.advance_ms(1_900);
+    assert_eq!(world.loaded_bytes(), loaded, "no page is read without room");
+    world.advance_ms(200);
+    assert_eq!(read(&world, &mut waiting), sent);
+    assert!(matches!(own.frames(&world).1, Some(Err(_))));
+    assert_eq!(read(&world, &mut other), sent);
+}
+
+// API-281
+#[test]
+fn a_stream_that_gets_no_memory_for_five_seconds_ends() {
+    let world = small_world();
+    let backend = world.client();
+    let mut stream = subscribe(&world, &backend, "eve", &group(0));
+    let mut held = backend.memory(&by("eve"));
+    held.resize(held.room());
+    publish_burst(&world, 0);
+    world.advance_ms(4_900);
+    assert!(read(&world, &mut stream).is_empty());
+    world.advance_ms(200);
+    let failure = stream.frames(&world).1.and_then(Result::err).expect("a failure");
+    assert_eq!(category(&failure), "memory");
+}
