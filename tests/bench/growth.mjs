@@ -1,21 +1,38 @@
-// `cargo xtask bench growth`: how long `conclave operate reshard 4` pauses a deployment of one shard. docs/benchmarks.md explains
-// the rows. `CONCLAVE_BENCH_SCALE` multiplies the numbers of envelopes.
+// `cargo xtask bench growth`: what publishes wait for while one shard becomes four. docs/benchmarks.md explains the rows.
+// `CONCLAVE_BENCH_PARTS` chooses among `CASES`, and `CONCLAVE_BENCH_SCALE` multiplies their numbers of envelopes.
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { DatabaseSync } from "node:sqlite";
+import { setTimeout } from "node:timers/promises";
+import { Code } from "@connectrpc/connect";
 import { connect } from "../support/clients.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
-import { groupId, groupMessage } from "../support/envelopes.mjs";
-import { OPERATOR, operate, shardReport } from "../support/operator.mjs";
-import { isQuick, reportTurns, reportValue } from "./support/figures.mjs";
-import { RAISED_LIMITS } from "./support/load.mjs";
+import { groupId, groupMessage, groupTopic, textOf } from "../support/envelopes.mjs";
+import { OPERATOR, postCommand, shardReport } from "../support/operator.mjs";
+import { chosenParts, isQuick, reportCount, reportTurns, reportValue } from "./support/figures.mjs";
+import { median, RAISED_LIMITS } from "./support/load.mjs";
 
 const SCALE = Number(process.env.CONCLAVE_BENCH_SCALE ?? (isQuick ? 0.02 : 1));
 const SHARDS = 4;
 const TOPICS = 1_000;
 const SEGMENT_ENVELOPES = 1_000;
+const GROUPS = Array.from({ length: TOPICS }, groupId);
+
+/** The first makes a shard of 1 GB. */
+const CASES = {
+  gigabyte: { envelopes: 700_000, isArchived: false },
+  double: { envelopes: 1_400_000, isArchived: false },
+  archived: { envelopes: 300_000, isArchived: true },
+};
+
+const PUBLISH_INTERVAL_MS = 50;
+const RETRY_MS = 250;
+/** A publish that waits for longer fails the benchmark. */
+const WAIT_MS_MAX = 120_000;
+/** How long publishes run to warm up, and again for the baseline. */
+const BASELINE_MS = isQuick ? 2_000 : 10_000;
 
 /** The shards' files in `state`, each opened in turn. The runtime must not be running. */
 function* shardsIn(state) {
@@ -32,14 +49,14 @@ function* shardsIn(state) {
 async function running(state, work) {
   const variables = { ...OPERATOR, ...RAISED_LIMITS };
   const deployment = await Deployment.start({ shards: 1, direct: true, state, variables });
-  await work(deployment.url).finally(() => deployment.stop());
+  return work(deployment.url).finally(() => deployment.stop());
 }
 
 /** Publishes one envelope of 1 KiB to each topic. */
 async function seed(url) {
-  const envelope = () => groupMessage(groupId(), "x".repeat(1_024));
+  const envelope = (group) => groupMessage(group, "x".repeat(1_024));
   for (let done = 0; done < TOPICS; done += 100)
-    await connect(url).publish.publish({ envelopes: Array.from({ length: 100 }, envelope) });
+    await connect(url).publish.publish({ envelopes: GROUPS.slice(done, done + 100).map(envelope) });
 }
 
 /** Replaces the envelopes with `count` copies, whose topics take turns. Archived copies point to segments that have no bytes. */
@@ -82,6 +99,61 @@ function copySeconds(database) {
   }
 }
 
+/** Publishes until it is acknowledged. Returns what was stored, and the time since the first attempt. */
+async function publish(client, number) {
+  const text = String(number).padEnd(1_024);
+  const envelopes = [groupMessage(GROUPS[number % TOPICS], text)];
+  const startMs = performance.now();
+  for (;;) {
+    try {
+      const { envelopeMetas } = await client.publish.publish({ envelopes }, { timeoutMs: WAIT_MS_MAX });
+      return { id: envelopeMetas[0].cursor.sequenceId, text, startMs, waitMs: performance.now() - startMs };
+    } catch (error) {
+      if (error.code !== Code.Unavailable || performance.now() - startMs > WAIT_MS_MAX) throw error;
+      await setTimeout(RETRY_MS);
+    }
+  }
+}
+
+/** An open loop: begins publishes on schedule until `signal` aborts, however many are waiting. Returns them all. */
+async function publishSteadily(url, signal) {
+  const client = connect(url);
+  const publishes = [];
+  for (let dueMs = performance.now(); !signal.aborted; dueMs += PUBLISH_INTERVAL_MS) {
+    await setTimeout(Math.max(dueMs - performance.now(), 0));
+    const published = publish(client, publishes.length);
+    // Expected: `Promise.all` reports a failure.
+    published.catch(() => {});
+    publishes.push(published);
+  }
+  return Promise.all(publishes);
+}
+
+/** Repeats the request, as the command does. Returns when each stage began, and when the last one ended. */
+async function reshard(url) {
+  const moments = { copy: performance.now() };
+  for (let answer = {}; answer.stage !== "done"; ) {
+    answer = await postCommand(url, "reshard", { shards: SHARDS, id: answer.id });
+    if (answer.pausedMs !== undefined) moments.pause ??= performance.now() - answer.pausedMs;
+    if (answer.stage === "pruning") moments.pruning ??= performance.now();
+  }
+  return { ...moments, end: performance.now() };
+}
+
+/** Asserts that after the id `after`, readers find exactly `publishes`, under their acknowledged ids. */
+async function assertStored(url, after, publishes) {
+  const client = connect(url);
+  const stored = new Map();
+  for (const group of GROUPS.slice(0, publishes.length)) {
+    const queries = [{ topic: groupTopic(group), cursor: { sequenceId: BigInt(after) } }];
+    const { envelopes } = await client.query.query({ queries, limit: 1_000 });
+    for (const envelope of envelopes) stored.set(envelope.meta.cursor.sequenceId, textOf(envelope));
+  }
+  for (const { id, text } of publishes) assert.ok(stored.get(id) === text, `envelope ${id} is lost`);
+  assert.equal(stored.size, publishes.length);
+}
+
+/** Reports one case, and returns its longest wait in seconds. */
 async function measure(state, count, isArchived) {
   await running(state, seed);
   let baselineSeconds;
@@ -91,32 +163,47 @@ async function measure(state, count, isArchived) {
     database.exec("PRAGMA synchronous = FULL; UPDATE sequencer SET mark = mark + 1; PRAGMA wal_checkpoint");
     baselineSeconds = copySeconds(database);
   }
-  await running(state, async (url) => {
-    const megabytes = async () => (await shardReport(url)).bytes / 1e6;
-    const before = await megabytes();
-    const startMs = performance.now();
-    const { pausedMs } = await operate(url, "reshard", String(SHARDS));
-    const cleanUpMs = performance.now() - startMs - pausedMs;
-    const what = `${count.toLocaleString("en")} ${isArchived ? "archived envelopes" : "envelopes of 1 KiB"}`;
-    reportTurns(`the pause, with ${what}`, [[baselineSeconds, pausedMs / 1_000]], "s");
-    reportValue(`the clean-up, with ${what}`, cleanUpMs / 1_000, "s");
-    reportTurns(
-      `the first shard's size afterwards (baseline: its size with ${what})`,
-      [[before, await megabytes()]],
-      "MB",
-      0.4,
-    );
+  const { moments, publishes, bytesBefore, bytesAfter } = await running(state, async (url) => {
+    const bytesBefore = (await shardReport(url)).bytes;
+    const over = new AbortController();
+    const resharded = setTimeout(2 * BASELINE_MS)
+      .then(() => reshard(url))
+      .finally(() => over.abort());
+    const [moments, publishes] = await Promise.all([resharded, publishSteadily(url, over.signal)]);
+    await assertStored(url, count, publishes);
+    return { moments, publishes, bytesBefore, bytesAfter: (await shardReport(url)).bytes };
   });
   let kept = 0;
   for (const database of shardsIn(state)) kept += database.prepare("SELECT count(*) AS rows FROM envelope").get().rows;
-  assert.equal(kept, count, "each envelope is on one shard");
+  assert.equal(kept, count + publishes.length, "each envelope is on one shard");
+
+  const { copy, pause, pruning, end } = moments;
+  const waits = (fromMs, toMs) =>
+    publishes.filter(({ startMs }) => fromMs <= startMs && startMs < toMs).map(({ waitMs }) => waitMs);
+  const duringReshard = publishes.filter(({ startMs, waitMs }) => startMs + waitMs >= copy);
+  const longestSeconds = duringReshard.reduce((longest, { waitMs }) => Math.max(longest, waitMs), 0) / 1_000;
+  const medians = [waits(copy - BASELINE_MS, copy), waits(copy, pause)].map(median);
+  const what = `with ${count.toLocaleString("en")} ${isArchived ? "archived envelopes" : "envelopes of 1 KiB"}`;
+  reportValue(`the longest wait of a publish, ${what}`, longestSeconds, "s", 5);
+  reportTurns(`a publish during the copy (baseline: before it), ${what}`, [medians], "ms, p50", 2);
+  reportTurns(`the copy, ${what}`, [[baselineSeconds, (pause - copy) / 1_000]], "s");
+  reportValue(`the pause, ${what}`, (pruning - pause) / 1_000, "s");
+  reportValue(`the clean-up, ${what}`, (end - pruning) / 1_000, "s");
+  reportCount(`the first shard's size afterwards (baseline: its size ${what})`, bytesAfter / 1e6, "MB", {
+    // A slower machine takes more publishes meanwhile, which must not change the ratio.
+    baseline: (bytesBefore + publishes.length * 1_024) / 1e6,
+    goal: 0.4,
+    // A small shard is mostly tables that do not shrink.
+    guard: SCALE < 1 ? 1 : 0.4,
+  });
+  return longestSeconds;
 }
 
-// The first makes a shard of 1 GB.
-for (const [count, isArchived] of [
-  [700_000, false],
-  [300_000, true],
-]) {
+const longest = {};
+for (const name of chosenParts(Object.keys(CASES))) {
+  const { envelopes, isArchived } = CASES[name];
   const state = temporaryFolder();
-  await measure(state.path, Math.ceil(count * SCALE), isArchived).finally(state.remove);
+  longest[name] = await measure(state.path, Math.ceil(envelopes * SCALE), isArchived).finally(state.remove);
 }
+if (longest.gigabyte && longest.double)
+  reportTurns("the longest wait with twice the data", [[longest.gigabyte, longest.double]], "s", 1);

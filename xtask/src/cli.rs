@@ -286,7 +286,7 @@ pub(crate) enum Family {
     Push,
     /// The calls, rows and connections of a post and of an XMTP commit, on 16 shards and on one.
     Shards,
-    /// The pause of a reshard, and the clean-up after it. Needs 4 GB of disk.
+    /// What publishes wait for during a reshard. Needs 8 GB of disk.
     Growth,
 }
 
