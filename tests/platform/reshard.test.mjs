@@ -18,7 +18,15 @@ import { chooseSeed } from "../support/random.mjs";
 import { SOON_MS, until } from "../support/until.mjs";
 
 /** Does one part of a reshard, as a command that then dies. */
-const reshardOnce = (url, shards) => postCommand(url, "reshard", { shards });
+const reshardOnce = (url, shards) => postCommand(url, "reshard", { shards, acceptPause: true });
+
+/** The same, until the deployment answers with `stage`. */
+async function reshardUntil(url, shards, stage) {
+  for (let answer; answer?.stage !== stage; ) {
+    answer = await reshardOnce(url, shards);
+    assert.notEqual(answer.stage, "done");
+  }
+}
 
 /** Runs `grow` under load, and asserts that the load has seen no promise of the contract broken. */
 async function underLoad(url, grow) {
@@ -39,10 +47,10 @@ async function fill(url, bytes) {
   };
 }
 
-/** Claims six handles. Returns a function that asserts that each is found, with its identity log. */
-async function claimHandles(client) {
+/** Claims six handles that begin with `prefix`. Returns a function that asserts that each is found, with its identity log. */
+async function claimHandles(client, prefix = "") {
   const inboxes = new Map();
-  for (const handle of ["alice", "bobby", "carol", "david", "erika", "frank"]) {
+  for (const handle of ["alice", "bobby", "carol", "david", "erika", "frank"].map((name) => prefix + name)) {
     const owner = account();
     const inbox = inboxId(owner);
     for (const action of [create(owner), claim(handle, owner)])
@@ -79,12 +87,30 @@ async function upload(client) {
 
 const postsOf = (endpoint, other) => Array.fromAsync(endpoint.history(other), ({ content }) => content[0].text);
 
+/** Opens two agents. Returns a function with which they post in turn. It resolves when both have certified all posts, in order. */
+async function converse(openAgent) {
+  const sides = [
+    { endpoint: await openAgent("ann"), other: "agent:ben" },
+    { endpoint: await openAgent("ben"), other: "agent:ann" },
+  ];
+  const texts = [];
+  return async (text) => {
+    const author = sides[texts.length % 2];
+    texts.push(text);
+    await author.endpoint.send(author.other, text).catch(({ code }) => assert.equal(code, "delivery-pending"));
+    for (const { endpoint, other } of sides) {
+      await until(`the post "${text}"`, async () => (await postsOf(endpoint, other)).includes(text), 2 * SOON_MS);
+      assert.deepEqual(await postsOf(endpoint, other), texts);
+    }
+  };
+}
+
 describe("a reshard", () => {
   const suite = {};
   const openAgent = programsOf(suite);
 
   // API-201, API-202, API-203, API-220, API-222, API-254, API-289, API-296, PUSH-257
-  test("from 1 to 4 to 16 shards, killed in the middle of a copy, loses nothing, and conversations go on", async (context) => {
+  test("from 1 to 4 to 16 shards, killed while it copies, catches up and prunes, loses nothing, and conversations go on", async (context) => {
     const receiver = await PushReceiver.start();
     const variables = { ...OPERATOR, ...receiver.variables, CONCLAVE_FILES_ENABLED: true };
     const deployment = await Deployment.start({ shards: 1, variables });
@@ -92,66 +118,93 @@ describe("a reshard", () => {
     suite.deployment = deployment;
     const { url } = deployment;
     const client = connect(url);
-    const ann = await openAgent("ann");
-    const ben = await openAgent("ben");
-    await ann.send("agent:ben", "on one shard");
+    const post = await converse(openAgent);
+    await post("on one shard");
     const { routerInstance } = await postCommand(url, "status");
     // More pages than one call copies.
     const assertions = [await fill(url, 900_000), await fill(url, 900_000), await claimHandles(client)];
     assertions.push(await watchGroups(client, receiver.webhook()), await upload(client));
 
     await underLoad(url, async (history) => {
+      const killAndPost = async (text) => {
+        await deployment.killRuntime();
+        await Promise.all([post(text), history.after(40)]);
+      };
       await history.after(40);
       await reshardOnce(url, 4);
       assert.equal((await reshardOnce(url, 4)).stage, "copying");
-      const inThePause = ben
-        .send("agent:ann", "in the pause")
-        .catch(({ code }) => assert.equal(code, "delivery-pending"));
-      await deployment.killRuntime();
-      const paused = await until("the runtime to answer", async () => {
-        const status = await runOperator(url, ["status"]);
-        return status.code === 3 && status;
-      });
+      await killAndPost("during the copy");
       assert.match(
-        paused.stdout,
-        /^warning: a reshard has paused publishes; .* run `reshard 4` again, or the deployment gives it up after three minutes$/m,
+        (await runOperator(url, ["status"])).stdout,
+        /^warning: a reshard is copying, .* run `reshard 4` again, or the deployment gives it up after an hour$/m,
       );
+      await reshardUntil(url, 4, "catching-up");
+      // These rows are not in the snapshot.
+      assertions.push(await claimHandles(client, "late"), await watchGroups(client, receiver.webhook()));
+      await killAndPost("while it catches up");
+      assert.equal((await shardReport(url)).state, "copying");
+      await reshardUntil(url, 4, "pruning");
+      await killAndPost("while it prunes");
       await operate(url, "reshard", "4");
-      await inThePause;
-      await until("the post of the pause", async () => (await postsOf(ann, "agent:ben")).length === 2, 2 * SOON_MS);
-      await history.after(40);
-      const { code, stderr } = await runOperator(url, ["reshard", "16", "--yes"]);
-      assert.equal(code, 0, stderr);
-      assert.match(stderr, /^Publishes will pause for about \d+ s/);
+
+      await reshardOnce(url, 16);
+      await killAndPost("during the copy of four shards");
+      assert.equal((await shardReport(url)).state, "copying");
+      // On a slow machine, the load may outrun the copy.
+      await operate(url, "reshard", "16", "--accept-pause");
       await history.after(40);
     });
 
     for (const assertion of assertions) await assertion();
-    await ann.send("agent:ben", "on sixteen shards");
+    await post("on sixteen shards");
     const after = await operate(url, "status");
     assert.deepEqual([after.shards, after.routerInstance, after.warnings], [16, routerInstance, []]);
-    await until("both histories", async () => (await postsOf(ben, "agent:ann")).length === 3, 2 * SOON_MS);
-    assert.deepEqual(await postsOf(ann, "agent:ben"), ["on one shard", "in the pause", "on sixteen shards"]);
   });
 
-  test("whose runtime and command die between two shards' switches is finished by the deployment", async (context) => {
+  test("whose command or runtime dies inside a step ends its pause by itself, and conversations go on", async (context) => {
     const runtime = await new AgentObjects().listen();
     const variables = { ...OPERATOR, CONCLAVE_IDENTIFIER: "growth", CONCLAVE_OPEN: "true" };
     await runtime.start(variables, "tests/support/agent_objects/stuck_reshard.js");
     context.after(() => runtime.stop());
     const url = `${runtime.url}/conclave`;
+    suite.deployment = { url };
+    const post = await converse(openAgent);
     const assertFilled = await fill(url, 100);
-    await fetch(`${runtime.url}/hold?shard-2`);
-    await reshardOnce(url, 4);
-    const commandDies = assert.rejects(reshardOnce(url, 4));
-    await until("the switch of shard 2", async () => (await fetch(`${runtime.url}/hold`)).json());
-    await runtime.restart();
-    await commandDies;
 
-    const states = async () => (await postCommand(url, "status")).objects.map(({ state }) => state);
-    const isOver = async () => (await states()).every((state) => state === "serving");
-    await until("the end of the reshard", isOver, 2 * SOON_MS, 1_000);
-    assert.equal((await postCommand(url, "status")).shards, 4);
+    /** Runs the real command until the step that `hold` names has arrived. */
+    const runUntil = async (shards, hold) => {
+      await fetch(`${runtime.url}/hold?${new URLSearchParams(hold)}`);
+      const killer = new AbortController();
+      context.after(() => killer.abort());
+      const ended = runOperator(url, ["reshard", String(shards), "--yes"], {}, killer.signal);
+      await until(`the step ${hold.step}`, async () => (await fetch(`${runtime.url}/hold`)).json());
+      return { ended, kill: () => killer.abort() };
+    };
+    const isOver = async () => (await postCommand(url, "status")).objects.every(({ state }) => state === "serving");
+    const untilOver = () => until("the end of the reshard", isOver, 2 * SOON_MS, 1_000);
+
+    // In the copy, the command dies. The next one outlives the runtime.
+    (await runUntil(2, { shard: "shard-1", step: "Receive" })).kill();
+    await post("while a page is on its way");
+    const survivor = await runUntil(2, { shard: "shard-0", step: "Send" });
+    await runtime.restart();
+    assert.match((await survivor.ended).stdout, /has 2 shards now. This command paused publishes for/);
+
+    // In the pause, only the command dies. The deployment may also give up there, so the command runs again.
+    (await runUntil(4, { shard: "shard-1", step: "Drain", times: 1 })).kill();
+    await Promise.all([post("in a pause without its command"), untilOver()]);
+    await operate(url, "reshard", "4");
+
+    // In the pause, both die.
+    (await runUntil(8, { shard: "shard-1", step: "Drain" })).kill();
+    const metrics = await fetch(`${url}/metrics`, AS_OPERATOR);
+    assert.match(await metrics.text(), /^conclave_shard_paused{shard="1"} 1$/m);
+    await Promise.all([post("in a pause without its runtime"), runtime.restart().then(untilOver)]);
+
+    // Between two shards' switches, both die.
+    (await runUntil(16, { shard: "shard-2", step: "Switch" })).kill();
+    await Promise.all([post("during the switch"), runtime.restart().then(untilOver)]);
+    assert.equal((await postCommand(url, "status")).shards, 16);
     await assertFilled();
     await (await fill(url, 100))();
   });
@@ -191,7 +244,7 @@ describe("a reshard", () => {
     assert.match(await errorOf("reshard", "4"), /needs confirmation/);
     await reshardOnce(deployment.url, 4);
     const metrics = await fetch(`${deployment.url}/metrics`, AS_OPERATOR);
-    assert.match(await metrics.text(), /^conclave_shard_paused{shard="1"} 1$/m);
+    assert.match(await metrics.text(), /^conclave_shard_paused{shard="1"} 0$/m, "a copy raises no alert");
     assert.match(await errorOf("reshard", "8", "--yes"), /a reshard to 4 shards has not finished/);
     assert.deepEqual(await operate(deployment.url, "abort-reshard"), { aborted: true });
     await (await fill(deployment.url, 100))();

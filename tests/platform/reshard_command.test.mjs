@@ -5,8 +5,9 @@ import { test } from "node:test";
 import { Refusal } from "../../apps/cli/operate/deployment.mjs";
 import { reshard } from "../../apps/cli/operate/reshard.mjs";
 import { status } from "../../apps/cli/operate/storage.mjs";
+import { TemporaryFailure } from "../../apps/cli/shared/failure.mjs";
 
-/** Runs `reshard 2` on one shard, which is paused from the first step until `abort-reshard`. `onAbort` hears that command. */
+/** Runs `reshard 2` on one shard, which copies from the first step until `abort-reshard`. `onAbort` hears that command. */
 function run(step, onAbort = () => {}) {
   let reshardTo;
   const commands = {
@@ -18,16 +19,39 @@ function run(step, onAbort = () => {}) {
     "abort-reshard": () => {
       reshardTo = undefined;
       onAbort();
+      return { aborted: true };
     },
   };
   return reshard({ deployment: { call: async (command) => commands[command]() }, argument: "2", confirm() {} });
 }
 
+/** Calls only the command's listener, because the test runner has one too. */
+const pressCtrlC = () => process.rawListeners("SIGINT").at(-1)();
+
+/** The time of `runScript`. It never goes back, because `progress` remembers when it last printed. */
+let nowMs = Date.now();
+
+/** Runs the command on `steps`, which are answers or errors and take `stepMs` each. Returns its result, and the lines that it printed. */
+async function runScript(context, steps, stepMs = 10_000) {
+  const printed = context.mock.method(console, "error", () => {}).mock;
+  nowMs = Math.max(nowMs, Date.now());
+  context.mock.method(Date, "now", () => nowMs);
+  const result = await run(() => {
+    nowMs += stepMs;
+    const step = steps.shift();
+    return step instanceof Error ? Promise.reject(step) : step;
+  }, assert.fail);
+  return { ...result, lines: printed.calls.slice(2).map((call) => call.arguments[0]) };
+}
+
+const copied = (bytes) => ({ stage: "copying", bytes, id: "a" });
+const outage = (length) => Array.from({ length }, () => new TemporaryFailure("cannot reach it"));
+
 test("Ctrl-C gives up, although npx sends the signal a second time", async (context) => {
   const onAbort = context.mock.fn();
   const others = process.listenerCount("SIGINT");
   const interrupted = run(() => {
-    process.rawListeners("SIGINT").at(-1)();
+    pressCtrlC();
     assert.equal(process.listenerCount("SIGINT"), others + 1, "the second signal would end the process");
     return { stage: "copying", bytes: 0, id: "a" };
   }, onAbort);
@@ -36,44 +60,96 @@ test("Ctrl-C gives up, although npx sends the signal a second time", async (cont
 });
 
 for (const [what, happen] of Object.entries({
-  SIGTERM: () => process.emit("SIGTERM"),
-  SIGHUP: () => process.emit("SIGHUP"),
+  SIGHUP: () => assert.ok(process.emit("SIGHUP"), "the signal would end the process"),
   "a failed write to the terminal": () => process.stderr.emit("error", new Error("write EIO")),
 }))
-  test(`${what} gives up too`, async (context) => {
-    const onAbort = context.mock.fn();
-    const stages = ["copying", "done"];
-    const interrupted = run(() => {
+  test(`the copy goes on after ${what}`, async () => {
+    const steps = [copied(0), { stage: "done" }];
+    await run(() => {
       happen();
-      return { stage: stages.shift(), bytes: 0, id: "a" };
-    }, onAbort);
-    await assert.rejects(interrupted, /interrupted. Nothing was changed/);
-    assert.equal(onAbort.mock.callCount(), 1);
+      return steps.shift();
+    }, assert.fail);
+    assert.deepEqual(steps, []);
   });
 
-test("if giving up fails, the advice is to give up again", async () => {
-  const step = () => process.emit("SIGTERM") && { stage: "copying", bytes: 0, id: "a" };
+test("Ctrl-C ends the retries of an outage; if giving up fails too, the advice is to give up again", async () => {
+  const steps = [copied(0)];
+  const step = () => {
+    if (steps.length > 0) return steps.shift();
+    pressCtrlC();
+    throw new TemporaryFailure("cannot reach it");
+  };
   const failed = run(step, () => assert.fail("shard-1 does not answer"));
   await assert.rejects(failed, /does not answer\n.*Run `abort-reshard` to give up.$/);
 });
 
-test("it shows how much is copied, how long the rest will take, and how much is deleted", async (context) => {
-  const printed = context.mock.method(console, "error", () => {}).mock;
-  let nowMs = Date.now();
-  context.mock.method(Date, "now", () => nowMs);
-  const steps = [250, 500].map((bytes) => ({ stage: "copying", bytes }));
-  steps.push({ stage: "pruning", deleted: 1_200 }, { stage: "done" });
-  await run(() => {
-    nowMs += 10_000;
-    return steps.shift();
-  });
-  const lines = printed.calls.map((call) => call.arguments[0]).join("\n");
-  assert.match(lines, /Copied 25 %\n.*Copied 50 %; about 20 s left\n.*served again.*\nDeleted 1,200 /);
+test("Ctrl-C after the switch says that it is too late", async () => {
+  const step = () => {
+    pressCtrlC();
+    return { stage: "pruning", deleted: 0 };
+  };
+  await assert.rejects(run(step, assert.fail), /interrupted. It is too late to give up/);
 });
 
-test("a first step that is refused after it has paused shard 0 says so", async () => {
-  const refused = run(() => Promise.reject(new Refusal("shard-1: a backup or a restore has not finished")));
-  await assert.rejects(refused, /Publishes may still be paused/);
+test("it shows each stage and the time left, and does not count the copy as a pause", async (context) => {
+  const { lines, json } = await runScript(context, [
+    copied(250),
+    copied(500),
+    { stage: "catching-up", changes: 3_000 },
+    { stage: "pruning", deleted: 1_200, pausedMs: 700 },
+    { stage: "done" },
+  ]);
+  assert.deepEqual(lines, [
+    "Copied 25 %",
+    "Copied 50 %; about 20 s left",
+    "Catching up; about 3,000 changed rows left",
+    "The new shards serve. The old ones have deleted 1,200 copied envelopes",
+    "Done",
+  ]);
+  assert.equal(json.pausedMs, 700);
+});
+
+test("a long pause is shown, and includes the time between its calls", async (context) => {
+  const { lines, json } = await runScript(context, [
+    { stage: "paused", changes: 9_000, pausedMs: 4_000 },
+    { stage: "pruning", deleted: 0, pausedMs: 9_000 },
+    { stage: "done" },
+  ]);
+  assert.equal(lines[0], "Publishes are paused; about 9,000 changed rows left");
+  assert.equal(json.pausedMs, 14_000);
+});
+
+test("the copy outlasts outages of less than an hour each, which do not count for the time left", async (context) => {
+  const steps = [copied(0), ...outage(59), copied(100), ...outage(59), copied(200), copied(300), { stage: "done" }];
+  const { lines } = await runScript(context, steps, 60_000);
+  assert.equal(lines[1], "Trying again, for up to an hour: cannot reach it");
+  assert.equal(lines.at(-2), "Copied 30 %; about 7 min left");
+});
+
+test("an outage of an hour ends the command", async (context) => {
+  const failed = runScript(context, [copied(0), ...outage(60), { stage: "done" }], 60_000);
+  await assert.rejects(failed, /cannot reach it\nRun this command again/);
+});
+
+test("a refusal keeps the copy, and says so", async (context) => {
+  const refused = runScript(context, [copied(0), new Refusal("changes come too fast")]);
+  await assert.rejects(refused, /too fast\nPublishes are served. The deployment keeps the copy for an hour/);
+});
+
+test("each request says whether a long pause is accepted, and a repeat names its reshard", async () => {
+  const found = { shards: 1, objects: [{ name: "shard-0", bytes: 1_000, reshardTo: 2 }] };
+  const steps = [copied(0), { stage: "done" }];
+  const requests = [];
+  const call = async (command, request) => {
+    if (command === "status") return found;
+    requests.push(request);
+    return steps.shift();
+  };
+  await reshard({ deployment: { call }, argument: "2", acceptPause: true });
+  assert.deepEqual(
+    requests,
+    [undefined, "a"].map((id) => ({ shards: 2, acceptPause: true, id })),
+  );
 });
 
 test("a run that only finishes the deletion reports no pause", async () => {
@@ -90,12 +166,12 @@ test("another count than that of the unfinished reshard gets one piece of advice
   await assert.rejects(reshard({ deployment: { call }, argument: "16" }), /run `reshard 4` first$/);
 });
 
-test("the shortest pause is that of the largest shard, and the longest that of all together", async (context) => {
+test("the shortest estimate is that of the largest shard, and the longest that of all together", async (context) => {
   const printed = context.mock.method(console, "error", () => {}).mock;
   const objects = [150e6, 300e6].map((bytes, index) => ({ name: `shard-${index}`, bytes }));
   const call = async (command) => (command === "status" ? { shards: 2, objects } : { stage: "done" });
   await reshard({ deployment: { call }, argument: "4", confirm() {} });
-  assert.match(printed.calls[0].arguments[0], /about 20 s to 5 min,/);
+  assert.match(printed.calls[0].arguments[0], /about 60 s to 22 min\./);
 });
 
 test("after an abort that broke off, status says so, and a new reshard asks first", async () => {
@@ -108,6 +184,18 @@ test("after an abort that broke off, status says so, and a new reshard asks firs
   );
   const confirm = () => Promise.reject(new Error("not confirmed"));
   await assert.rejects(reshard({ deployment, argument: "64", confirm }), /not confirmed/);
+});
+
+test("status tells the copy, the pause and the clean-up apart", async () => {
+  for (const [state, shards, warning] of [
+    ["copying", 1, /^a reshard is copying/],
+    ["paused", 1, /^a reshard has paused publishes/],
+    ["pruning", 2, /finishes it by itself$/],
+  ]) {
+    const objects = [{ name: "shard-0", state, bytes: 1_000, error: null, reshardTo: 2 }];
+    const found = { shards, shardCapacityBytes: 1 << 20, error: null, objects, settings: [] };
+    assert.match((await status({ deployment: { call: async () => found } })).json.warnings.join(), warning);
+  }
 });
 
 test("status says that a full shard refuses envelopes", async () => {

@@ -13,13 +13,14 @@ export const OPERATOR = { CONCLAVE_OPERATOR_TOKEN: "an-operators-token-of-32-byt
 export const AS_OPERATOR = { headers: { authorization: `Bearer ${OPERATOR.CONCLAVE_OPERATOR_TOKEN}` } };
 
 /**
- * Runs the command line, and resolves to its exit code and output.
- * @param {string} url @param {string[]} words @returns {Promise<{ code: unknown, stdout: string, stderr: string }>}
+ * Runs the command line, and resolves to its exit code and output. `signal` ends the process.
+ * @param {string} url @param {string[]} words @param {object} [variables] @param {AbortSignal} [signal]
+ * @returns {Promise<{ code: unknown, stdout: string, stderr: string }>}
  */
-export function runOperator(url, words, variables = {}) {
+export function runOperator(url, words, variables = {}, signal) {
   const env = { ...process.env, ...OPERATOR, CONCLAVE_URL: url, ...variables };
   return new Promise((resolve) => {
-    execFile(process.execPath, [script, "operate", ...words], { env }, (error, stdout, stderr) =>
+    execFile(process.execPath, [script, "operate", ...words], { env, signal }, (error, stdout, stderr) =>
       resolve({ code: error ? error.code : 0, stdout, stderr }),
     );
   });

@@ -19,6 +19,7 @@ import { callers, deleteFile, deleteTopic, status, topics } from "./storage.mjs"
  * @property {string[]} allArguments
  * @property {boolean} keepRegistry
  * @property {boolean} backendOnly
+ * @property {boolean} acceptPause
  * @property {number} limit
  * @property {number} days
  * @property {boolean} now
@@ -46,6 +47,11 @@ export const OPTIONS = /** @type {const} */ ({
   days: { type: "string", usage: "--days N", help: "How long the token is valid, up to 365 [default: 7]" },
   "keep-registry": { type: "boolean", usage: "--keep-registry", help: "Keep the present names, suspensions and keys" },
   "backend-only": { type: "boolean", usage: "--backend-only", help: "Do not call the agent in your Worker" },
+  "accept-pause": {
+    type: "boolean",
+    usage: "--accept-pause",
+    help: "If the copy cannot catch up with publishes, pause them for as long as it needs",
+  },
   now: {
     type: "boolean",
     usage: "--now",
@@ -179,17 +185,18 @@ and the command then prints the steps.`,
   },
   reshard: {
     argument: "N",
+    options: ["accept-pause"],
     summary: "Take the deployment to N shards",
-    details: `N is a multiple of the present count, up to ${SHARDS_MAX}. Publishes pause while the shards are copied, and clients
-retry them. Reads go on. The command first says how long it expects the pause to last.
+    details: `N is a multiple of the present count, up to ${SHARDS_MAX}. The shards are copied while they serve, and the command
+first says how long it expects that to take. At the end, publishes pause for a few seconds, and clients retry them.
 
-Ctrl-C gives up, unless the last step of the copy has begun. A small deployment has only that step.
-After a crash or a lost connection, run the command again within three minutes. Otherwise the deployment gives up
-by itself, or finishes if it is too late for that.`,
+Ctrl-C gives up, unless the last step of the copy has begun. A small deployment gets there at once.
+The command goes on if its terminal closes, and retries a lost connection during the copy. If it dies, run it
+again within an hour. Otherwise the deployment gives up by itself, or finishes if the pause had begun.`,
     run: reshard,
   },
   "abort-reshard": {
-    summary: "End the pause of an interrupted reshard, and keep the present shards",
+    summary: "Give up a reshard, and keep the present shards",
     run: abortReshard,
   },
 };

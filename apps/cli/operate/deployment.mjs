@@ -38,7 +38,8 @@ const OWN_ANSWER = "conclave-operator";
  *   "backup-begin": Snapshot, "backup-page": { sha256: string, cursor: string | null }, "backup-end": unknown,
  *   "restore-begin": { restore: string }, "restore-piece": unknown, "restore-page": unknown,
  *   "restore-finish": { routerInstance: string },
- *   "reshard": { id?: string } & ({ stage: "copying", bytes: number } | { stage: "pruning", deleted: number } | { stage: "done" }),
+ *   "reshard": { id?: string, pausedMs?: number } & ({ stage: "copying", bytes: number }
+ *     | { stage: "catching-up" | "paused", changes: number } | { stage: "pruning", deleted: number } | { stage: "done" }),
  *   "abort-reshard": { aborted: boolean },
  * }} Responses
  */

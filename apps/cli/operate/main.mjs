@@ -41,6 +41,7 @@ async function run(/** @type {string} */ program, /** @type {string[]} */ words)
     allArguments: rest,
     keepRegistry: values["keep-registry"] ?? false,
     backendOnly: values["backend-only"] ?? false,
+    acceptPause: values["accept-pause"] ?? false,
     limit: wholeNumber("--limit", values.limit ?? "20", 1_000),
     days: wholeNumber("--days", values.days ?? "7", 365),
     now: values.now ?? false,

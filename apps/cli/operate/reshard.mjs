@@ -4,24 +4,30 @@
 /** @import { Context } from "./commands.mjs" */
 /** @import { Status } from "./deployment.mjs" */
 import { wholeNumber } from "../shared/command_line.mjs";
-import { Failure, messageOf } from "../shared/failure.mjs";
-import { duration, endProgress, progress, STOP_SIGNALS, size } from "../shared/terminal.mjs";
+import { Failure, messageOf, TemporaryFailure } from "../shared/failure.mjs";
+import { duration, endProgress, progress, size } from "../shared/terminal.mjs";
 import { Refusal } from "./deployment.mjs";
+import { ReshardProgress } from "./reshard_progress.mjs";
 
 export const SHARDS_MAX = 64;
 
 /** The bytes of a shard that are copied in a second, if its envelopes are small or archived (docs/decisions/0083-reshard.md). */
-const SLOW_RATE = 1.5e6;
+const SLOW_RATE = 0.35e6;
 /** The same for large envelopes. */
-const FAST_RATE = 15e6;
+const FAST_RATE = 5e6;
+
+const AFTER_SWITCH =
+  "It is too late to give up: the new shards serve already. The deployment finishes by itself, and no backup can begin before that.";
+const BEFORE_SWITCH =
+  "Run this command again to continue, or `abort-reshard` to give up. The deployment keeps a copy for an hour, and ends a pause by itself.";
 
 /** The command `reshard`. */
-export async function reshard(/** @type {Context} */ { deployment, argument, confirm }) {
+export async function reshard(/** @type {Context} */ { deployment, argument, acceptPause, confirm }) {
   const shards = wholeNumber("N", argument, SHARDS_MAX);
   const before = await deployment.call("status");
   const sizes = before.objects.filter(({ name }) => name.startsWith("shard-")).map(({ bytes }) => bytes ?? 0);
   const bytes = sizes.reduce((sum, one) => sum + one, 0);
-  const unfinished = unfinishedReshard(before);
+  const unfinished = firstShard(before)?.reshardTo;
   if (unfinished !== undefined && unfinished !== shards)
     throw new Failure(`a reshard to ${unfinished} shards has not finished; run \`reshard ${unfinished}\` first`);
   if (unfinished === undefined) {
@@ -33,7 +39,8 @@ export async function reshard(/** @type {Context} */ { deployment, argument, con
     const shortest = duration((1_000 * Math.max(...sizes)) / FAST_RATE);
     const longest = duration((1_000 * bytes) / SLOW_RATE);
     const estimate = shortest === longest ? shortest : `${shortest} to ${longest}`;
-    console.error(`Publishes will pause for about ${estimate}, while ${size(bytes)} are split. Reads go on.`);
+    const pause = acceptPause ? "for as long as the last changes take" : "for a few seconds";
+    console.error(`Copying ${size(bytes)} will take about ${estimate}. Publishes pause only at its end, ${pause}.`);
     console.error(
       "On Cloudflare, the new shards will stay near you, unless the deployment has CONCLAVE_LOCATION_HINT.",
     );
@@ -42,99 +49,114 @@ export async function reshard(/** @type {Context} */ { deployment, argument, con
       before.identifier,
     );
   }
-  const measuredMs = await runToEnd(deployment, shards, bytes);
-  // With the new count already in force, an earlier run has ended the pause.
-  const pausedMs = before.shards === shards ? 0 : measuredMs;
+  const run = new ReshardProgress(bytes);
+  await withInterrupt(async (signal) => {
+    await repeat(deployment, { shards, acceptPause }, run, signal);
+    if (run.stage === "done") return;
+    const outcome = run.stage === "pruning" ? AFTER_SWITCH : await giveUp(deployment);
+    throw new Failure(`the reshard was interrupted. ${outcome}`);
+  });
+  const { pausedMs } = run;
   const pause = pausedMs === 0 ? "" : ` This command paused publishes for ${duration(pausedMs)}.`;
   const text = [
     `The deployment has ${shards} shards now.${pause}`,
-    "Take a new backup once `status` has no warning. An older one can only be restored into a new deployment.",
+    "Take a new backup once `status` has no warning. Restoring an older one also brings back its number of shards.",
     `Set CONCLAVE_SHARDS to ${shards} when you next deploy. That saves each new Worker one call.`,
   ];
   return { json: { shards, pausedMs }, text: text.join("\n") };
 }
 
+const ignore = () => {};
+
 /**
- * Returns how long publishes were paused, in milliseconds.
- * @param {Context["deployment"]} deployment @param {number} shards @param {number} totalBytes
+ * Runs `work` with a signal for Ctrl-C. A copy can take hours, so it goes on when the terminal closes.
+ * @param {(signal: AbortSignal) => Promise<void>} work
  */
-async function runToEnd(deployment, shards, totalBytes) {
-  const startedMs = Date.now();
-  /** @type {{ pausedMs?: number, first?: { bytes: number, ms: number }, id?: string }} */
-  let { pausedMs, first, id } = {};
-  let isInterrupted = false;
-  const interrupt = () => (isInterrupted = true);
+async function withInterrupt(work) {
+  const controller = new AbortController();
+  const interrupt = () => controller.abort();
   // One Ctrl-C can arrive twice: from the terminal, and from npx.
-  for (const signal of STOP_SIGNALS) process.on(signal, interrupt);
-  // A write to a closed terminal would otherwise end the process before it has given up.
-  process.stderr.on("error", interrupt);
+  process.on("SIGINT", interrupt).on("SIGHUP", ignore);
+  // Expected: a write to a closed terminal fails. One listener stays, for the writes after `work`.
+  process.stderr.off("error", ignore).on("error", ignore);
   try {
-    while (!isInterrupted) {
-      const step = await deployment.call("reshard", { shards, id });
-      id = step.id;
-      if (step.stage === "copying") {
-        // An earlier run may have copied a part, so the speed counts from the first report.
-        first ??= { bytes: step.bytes, ms: Date.now() };
-        const leftMs = ((totalBytes - step.bytes) * (Date.now() - first.ms)) / (step.bytes - first.bytes);
-        const left = leftMs > 0 && Number.isFinite(leftMs) ? `; about ${duration(leftMs)} left` : "";
-        progress(`Publishes are paused. Copied ${Math.min(Math.floor((100 * step.bytes) / totalBytes), 99)} %${left}`);
-        continue;
-      }
-      if (pausedMs === undefined) {
-        pausedMs = Date.now() - startedMs;
-        endProgress();
-        console.error("Publishes are served again. The old shards now delete what they have given away.");
-      }
-      if (step.stage === "done") return pausedMs;
-      progress(`Deleted ${step.deleted.toLocaleString("en")} copied envelopes`);
-    }
-    // An interruption must not leave the deployment paused.
-    if (pausedMs === undefined) await deployment.call("abort-reshard");
-  } catch (error) {
-    if (isInterrupted && pausedMs === undefined) throw new Failure(`${messageOf(error)}\n${WHILE_GIVING_UP}`);
-    // Even the first call can be refused after it has paused shard 0.
-    if (error instanceof Refusal && !(await mayBeUnfinished(deployment))) throw error;
-    throw new Failure(`${messageOf(error)}\n${pausedMs === undefined ? WHILE_PAUSED : AFTER_PAUSE}`);
+    await work(controller.signal);
   } finally {
-    for (const signal of STOP_SIGNALS) process.off(signal, interrupt);
-    process.stderr.off("error", interrupt);
+    process.off("SIGINT", interrupt).off("SIGHUP", ignore);
   }
-  throw new Failure(
-    `the reshard was interrupted. ${pausedMs === undefined ? "Nothing was changed, and publishes are served." : AFTER_PAUSE}`,
-  );
 }
 
-const mayBeUnfinished = (/** @type {Context["deployment"]} */ deployment) =>
-  deployment.call("status").then(
-    (status) => unfinishedReshard(status) !== undefined || isAborting(status),
-    // Expected: the deployment does not answer. The caller reports the first failure.
-    () => true,
-  );
+/**
+ * Repeats `request` until the reshard is done, or `signal` aborts.
+ * @param {Context["deployment"]} deployment @param {object} request @param {ReshardProgress} run @param {AbortSignal} signal
+ */
+async function repeat(deployment, request, run, signal) {
+  while (run.stage !== "done" && !signal.aborted) {
+    try {
+      const answer = await deployment.call("reshard", { ...request, id: run.id });
+      progress(run.record(answer, Date.now()));
+    } catch (error) {
+      // Expected: after Ctrl-C, only giving up matters.
+      if (signal.aborted) return;
+      if (error instanceof Refusal) throw await explainRefusal(deployment, error);
+      if (!(error instanceof TemporaryFailure && run.recordFailure(Date.now())))
+        throw new Failure(`${messageOf(error)}\n${run.stage === "pruning" ? AFTER_SWITCH : BEFORE_SWITCH}`);
+      // `call` has already waited between its own attempts.
+      endProgress();
+      console.error(`Trying again, for up to an hour: ${error.message}`);
+    }
+  }
+}
 
-const WHILE_PAUSED =
-  "Publishes may still be paused. Run this command again to continue, or `abort-reshard` to give up. Otherwise the deployment ends the pause by itself, after three minutes.";
-const WHILE_GIVING_UP = "Publishes may still be paused. Run `abort-reshard` to give up.";
-const AFTER_PAUSE =
-  "It is too late to give up: the new shards serve already. The deployment finishes by itself, and no backup can begin before that.";
+/** Adds what a refusal has left behind. Even the first call can be refused after shard 0 has joined. */
+async function explainRefusal(/** @type {Context["deployment"]} */ deployment, /** @type {Refusal} */ refusal) {
+  // Expected: the deployment does not answer. The refusal is the failure to report.
+  const status = await deployment.call("status").catch(() => undefined);
+  const stage = status && stageOf(status);
+  if (stage === "none") return refusal;
+  const left = {
+    copying: "Publishes are served. The deployment keeps the copy for an hour, or until `abort-reshard`.",
+    paused: "Publishes are paused. The deployment ends the pause by itself.",
+    switched: AFTER_SWITCH,
+    "giving-up": "The deployment is still giving up, and finishes that by itself.",
+  };
+  return new Failure(`${refusal.message}\n${stage === undefined ? BEFORE_SWITCH : left[stage]}`);
+}
+
+/** Gives up after Ctrl-C, and returns the outcome in words. */
+async function giveUp(/** @type {Context["deployment"]} */ deployment) {
+  try {
+    const { aborted } = await deployment.call("abort-reshard");
+    // During an outage, the deployment may have finished by itself.
+    return aborted ? "Nothing was changed, and publishes are served." : "It has ended; `status` shows the shards.";
+  } catch (error) {
+    if (error instanceof Refusal) throw error;
+    throw new Failure(`${messageOf(error)}\nThe reshard may not have ended. Run \`abort-reshard\` to give up.`);
+  }
+}
 
 /** The command `abort-reshard`. */
 export async function abortReshard(/** @type {Context} */ { deployment }) {
   const { aborted } = await deployment.call("abort-reshard");
   return {
     json: { aborted },
-    text: aborted ? "Gave up the reshard. Publishes are served again." : "No reshard is running.",
+    text: aborted ? "Gave up the reshard. The deployment keeps its present shards." : "No reshard is running.",
   };
 }
 
 /** The warnings of `status` about the number of shards. */
 export function growthWarnings(/** @type {Status} */ found) {
-  if (isAborting(found))
-    return ["giving up a reshard has not finished, so publishes may still be paused; the deployment keeps trying"];
-  const target = unfinishedReshard(found);
-  if (target === found.shards) return ["a reshard has not finished; the deployment finishes it by itself"];
-  if (target !== undefined) {
-    const remedy = `run \`reshard ${target}\` again, or the deployment gives it up after three minutes`;
-    return [`a reshard has paused publishes; if it was interrupted, ${remedy}`];
+  const stage = stageOf(found);
+  if (stage !== "none") {
+    const remedy = `run \`reshard ${firstShard(found)?.reshardTo}\` again, or the deployment gives it up after an hour`;
+    const warnings = {
+      copying: `a reshard is copying, so no backup can begin; if its command has ended, ${remedy}`,
+      paused: "a reshard has paused publishes; the deployment ends the pause by itself",
+      switched: "a reshard has not finished; the deployment finishes it by itself",
+      "giving-up":
+        "giving up a reshard has not finished, so publishes may still be paused; the deployment keeps trying",
+    };
+    return [warnings[stage]];
   }
   const full = found.objects.filter(({ archive }) => archive?.needsMoreShards).map(({ name }) => name);
   const next = [4, 3, 2].map((factor) => factor * found.shards).find((count) => count <= SHARDS_MAX);
@@ -146,8 +168,11 @@ export function growthWarnings(/** @type {Status} */ found) {
 /** Shard 0 knows how far a reshard is. */
 const firstShard = (/** @type {Status} */ { objects }) => objects.find(({ name }) => name === "shard-0");
 
-/** The count that a reshard leads to, if there is one that can be continued. */
-const unfinishedReshard = (/** @type {Status} */ status) => firstShard(status)?.reshardTo;
-
-/** Whether a reshard is given up, and some objects may not know it yet. */
-const isAborting = (/** @type {Status} */ status) => firstShard(status)?.isAbortingReshard === true;
+/** How far a reshard is. While it is "giving-up", some objects may not know that yet. */
+function stageOf(/** @type {Status} */ status) {
+  const first = firstShard(status);
+  if (first?.isAbortingReshard) return "giving-up";
+  if (first?.reshardTo === undefined) return "none";
+  if (first.reshardTo === status.shards) return "switched";
+  return first.state === "paused" ? "paused" : "copying";
+}
