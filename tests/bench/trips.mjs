@@ -77,6 +77,8 @@ async function openApp(size, url = relay.url) {
 
 /** Runs `work` on the slow link. Everything else runs without delay, to save time. */
 async function slowly(work) {
+  // After a new profile's page has loaded, Chromium is still busy for longer than an opening takes.
+  await quiet();
   await relay.idle();
   Object.assign(relay, { tripMs: TRIP_MS, events: [] });
   const startMs = performance.now();

@@ -12,6 +12,8 @@ const LARGE = 400_000;
 
 /** The goal for each cost of the last turns, over that of the early ones. */
 const SLOWDOWN_MAX = 1.25;
+/** The guard for the counts among them. Timers decide how often a conversation is evicted and loaded again. */
+const GROWTH_MAX = 1.5;
 
 /** The guard for each user. A longer wake has more retries, so this leaves room for a request to catch up and all eight of them. */
 const RESTORE_PUBLISHES_MAX = 10;
@@ -61,7 +63,11 @@ export async function measure(stage, scaled) {
   const after = `after ${counted(total)} turns`;
   reportTurns(`slowdown ${after}`, [[first.cpuMs, last.cpuMs]], "ms of CPU", SLOWDOWN_MAX);
   for (const [name, field, unit] of CHECKS)
-    checkCount(`growth of ${name} ${after}`, last[field], unit, { baseline: first[field], goal: SLOWDOWN_MAX });
+    checkCount(`growth of ${name} ${after}`, last[field], unit, {
+      baseline: first[field],
+      goal: SLOWDOWN_MAX,
+      guard: GROWTH_MAX,
+    });
 
   const present = devices.filter((_, user) => !isAway(user));
   let certified = 0;
