@@ -10,7 +10,7 @@ import { inOrder, lookUp } from "../support/private_topics.mjs";
 import { root, serve } from "../support/project.mjs";
 import { Relay } from "../support/relay.mjs";
 import { until } from "../support/until.mjs";
-import { chosenParts, isQuick, repeatNearGoal, report, reportCount } from "./support/figures.mjs";
+import { chosenParts, isQuick, report, reportCount } from "./support/figures.mjs";
 import { fewestTrips, Lockstep } from "./support/lockstep.mjs";
 import { quiet } from "./support/quiet.mjs";
 
@@ -145,8 +145,7 @@ async function postAfterQuietMinutes(link, { page, post }) {
 
 /** `run(link)` passes its work to `link`. `goal` is for the time, and `guard` for the count, both in trips. */
 async function measure(what, { goal, guard }, run) {
-  if (PARTS.includes("times"))
-    await repeatNearGoal(async () => reportTime(what, goal, await repeat(() => run(slowly))));
+  if (PARTS.includes("times")) reportTime(what, goal, await repeat(() => run(slowly)));
   if (PARTS.includes("counts")) reportCount(what, await fewestTrips(guard, () => run(inLockstep)), "trips", { guard });
 }
 
