@@ -3,6 +3,7 @@
 use std::rc::Rc;
 
 use conclave_grpc_web::Status;
+use futures_util::future::join_all;
 
 use super::Shard;
 use crate::platform::ObjectPlatform;
@@ -67,8 +68,12 @@ impl<P: ObjectPlatform> Shard<P> {
     pub(crate) async fn drain(self: Rc<Self>) -> Result<(), Status> {
         self.deployment_record.ensure().await?;
         let decisions = self.coordinator.decisions.borrow().clone();
-        for (transaction, decision) in decisions {
-            self.apply_everywhere(transaction, &decision).await?;
+        // All at once, as they ran before the freeze, because every client waits meanwhile.
+        let calls = decisions
+            .iter()
+            .map(|(transaction, decision)| self.apply_everywhere(*transaction, decision));
+        for applied in join_all(calls).await {
+            applied?;
         }
         self.flush_finished()
     }

@@ -94,6 +94,24 @@ fn the_deployment_gives_up_a_pause_that_cannot_end_although_the_command_keeps_tr
 }
 
 #[test]
+fn the_pause_waits_one_round_trip_for_all_decided_publishes() {
+    let world = World::new(2);
+    world.reshard_until(4, "catching-up").expect("copied");
+    world.on_method("apply", CallFate::LoseRequest);
+    for publish in 0..8 {
+        let envelopes = (0..20).map(|n| message(&group(20 * publish + n), "decided"));
+        assert_eq!(code(world.publish(envelopes.collect())), Code::Unavailable);
+    }
+    world.on_method("apply", CallFate::HoldAnswer);
+    let command = world.start(world.command("reshard", json!({ "shards": 4 }).into()));
+    world.settle();
+    world.let_answers_go();
+    world.settle();
+    assert!(command.take().is_some_and(|answer| answer.is_ok()));
+    assert_eq!(world.stored_shard_count(), 4);
+}
+
+#[test]
 fn no_pause_begins_while_a_new_object_does_not_answer() {
     for object in [ObjectName::Sequencer, ObjectName::Shard(1)] {
         let world = World::new(1);
