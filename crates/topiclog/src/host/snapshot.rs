@@ -2,6 +2,13 @@
 //!
 //! Each table gets a *shadow* table and triggers. On the first change of a row, they record its old values, or that it
 //! did not exist. The snapshot is then the unchanged rows of the table plus the old rows in its shadow.
+//!
+//! | `_existed` | The shadow's entry |
+//! |---|---|
+//! | 0 | is the key of a new row |
+//! | 1 | is an old row |
+//! | 2 | was one of those, and the [log of changes](super::changes) has claimed it |
+//! | 3 | is the snapshot's last key |
 
 use conclave_sql::{Sql, SqlError};
 
@@ -32,17 +39,23 @@ pub(super) fn discard(sql: &impl Sql) -> Result<(), SqlError> {
 /// Selects `expressions` from the first `limit` rows of the snapshot, in key order. They must begin with the key. With
 /// `is_continued`, the statement's parameters are the key to start after.
 pub(super) fn select(table: &Table, expressions: &str, is_continued: bool, limit: u32) -> String {
-    let key = list("", table.key());
+    let (key, shadow) = (list("", table.key()), shadow(table));
     let after = match is_continued {
         true => format!("AND ({key}) > ({})", parameters(table.key().len())),
         false => String::new(),
     };
+    let old_rows = format!("FROM {shadow} WHERE _existed = 1 {after}");
+    // The search for an unchanged row ends where the old rows alone reach the limit, or else with the snapshot. Otherwise it would
+    // read every row that has been changed or appended since.
+    let end = format!(
+        "SELECT * FROM (SELECT {key} {old_rows} ORDER BY {key} LIMIT 1 OFFSET {limit}) \
+         UNION ALL SELECT {key} FROM {shadow} WHERE _existed = 3 ORDER BY {key} LIMIT 1"
+    );
     format!(
-        "SELECT {expressions} FROM {name} AS live WHERE {unchanged} {after} \
-         UNION ALL SELECT {expressions} FROM {shadow} WHERE _existed = 1 {after} ORDER BY {key} LIMIT {limit}",
+        "SELECT {expressions} FROM {name} AS live WHERE {unchanged} {after} AND ({key}) <= ({end}) \
+         UNION ALL SELECT {expressions} {old_rows} ORDER BY {key} LIMIT {limit}",
         name = quote(&table.name),
         unchanged = is_unchanged(table, "live."),
-        shadow = shadow(table),
     )
 }
 
@@ -51,7 +64,7 @@ pub(super) fn shadow(table: &Table) -> String {
     quote(&format!("maintenance_{}", table.name))
 }
 
-/// The condition that the shadow has no entry for the key of `row`, except one that the [log](super::changes) has claimed.
+/// The condition that the shadow records no change of the key of `row`, except one that the log has claimed.
 fn is_unchanged(table: &Table, row: &str) -> String {
     let (key, of_row) = (list("", table.key()), list(row, table.key()));
     format!(
@@ -84,11 +97,21 @@ fn recording(table: &Table) -> Vec<String> {
         .iter()
         .map(|column| format!("{} {}", quote(&column.name), column.declared_type))
         .collect();
+    let descending = Vec::from_iter(
+        table
+            .key()
+            .iter()
+            .map(|column| format!("{} DESC", quote(&column.name))),
+    );
     vec![
         // `_existed` leads the key, so that reading the old rows does not scan the marks of new ones.
         format!(
             "CREATE TABLE {shadow} (_existed INTEGER, {}, PRIMARY KEY (_existed, {key})) WITHOUT ROWID",
             definitions.join(", ")
+        ),
+        format!(
+            "INSERT INTO {shadow} (_existed, {key}) SELECT 3, {key} FROM {name} ORDER BY {} LIMIT 1",
+            descending.join(", ")
         ),
         // INSERT OR REPLACE deletes the old row without firing the trigger for DELETE.
         trigger("BEFORE INSERT", &save("NEW.")),

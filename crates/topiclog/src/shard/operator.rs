@@ -11,6 +11,7 @@ use serde_json::json;
 use super::Shard;
 use crate::{
     command::{Body, Command},
+    moved,
     platform::ObjectPlatform,
     status::from_sql_error,
 };
@@ -37,8 +38,14 @@ const DELETE: &str = "DELETE FROM envelope WHERE seq IN (SELECT seq FROM envelop
 impl<P: ObjectPlatform> Shard<P> {
     /// Runs a command of the operator.
     pub(crate) fn operate(&self, command: &Command) -> Result<Body, Status> {
-        if matches!(command, Command::DeleteTopic { .. }) {
+        if let Command::DeleteTopic { topic, .. } = command {
             self.access.get().check("delete-topic")?;
+            // A reshard may have switched since the Worker chose this shard, which then has only a copy of the topic.
+            if let Ok(routing) = self.deployment_record.routing()
+                && routing.shard_of(topic.as_bytes()) != self.index
+            {
+                return Err(moved::to(routing.shard_count()));
+            }
         }
         run(self.platform.sql(), command).inspect(|_| self.arm_archiving())
     }

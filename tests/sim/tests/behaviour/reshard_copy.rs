@@ -235,6 +235,36 @@ fn a_page_of_changes_costs_no_more_in_a_longer_log() {
 }
 
 #[test]
+fn a_page_of_the_snapshot_costs_no_more_after_more_new_or_changed_rows() {
+    let cost = |batches: u32, are_new: bool| {
+        let world = with_pages_of(5);
+        let publish = || {
+            for batch in 0..batches {
+                let envelopes = (0..100).map(|n| message(&group(0), &format!("{batch} {n}")));
+                world.publish(envelopes.collect()).expect("published");
+            }
+        };
+        if are_new {
+            // Keeps the measured pages within the snapshot.
+            world.publish(to_every_group("second")).expect("published");
+            world.publish(to_every_group("third")).expect("published");
+            world.reshard_until(2, "copying").expect("begun");
+            publish();
+        } else {
+            publish();
+            world.reshard_until(2, "copying").expect("begun");
+            // The archive changes a run of neighbours too.
+            world.run_sql(SHARD, "UPDATE envelope SET body = body");
+        }
+        let before = world.sql_instructions(SHARD);
+        world.reshard_until(2, "copying").expect("sent");
+        world.sql_instructions(SHARD) - before
+    };
+    let costs = [true, false].map(|are_new| [1, 10].map(|batches| cost(batches, are_new)));
+    assert!(costs.iter().all(|[few, many]| *many < few * 11 / 10), "{costs:?}");
+}
+
+#[test]
 fn a_copy_that_cannot_catch_up_pauses_only_if_the_operator_accepts_that() {
     let world = with_pages_of(1);
     world.reshard_until(2, "catching-up").expect("copied");
@@ -269,4 +299,41 @@ fn an_upgrade_during_the_copy_fails_the_reshard_and_no_publish() {
     world.publish(to_every_group("served")).expect("published");
     world.abort_reshard().expect("given up");
     assert_reshard_keeps_logs(&world, 2);
+}
+
+// API-222
+#[test]
+fn a_parent_that_cannot_open_drops_its_triggers_and_never_switches_without_them() {
+    let world = with_pages_of(1_000);
+    world.reshard_until(2, "catching-up").expect("copied");
+    // No release has a migration that the triggers could block, so another failure of the migration stands in.
+    world.run_sql(SHARD, "INSERT INTO migration VALUES (99)");
+    assert_eq!(code(world.publish(to_every_group("refused"))), Code::Unavailable);
+    assert_eq!(
+        count_rows(&world, "sqlite_master WHERE name GLOB 'maintenance_*'"),
+        0
+    );
+    world.run_sql(SHARD, "DELETE FROM migration WHERE version = 99");
+    world.publish(to_every_group("unmarked")).expect("published");
+    assert_eq!(code(world.reshard_until(2, "done")), Code::Aborted);
+    world.abort_reshard().expect("given up");
+    assert_reshard_keeps_logs(&world, 2);
+}
+
+#[test]
+fn a_deletion_that_the_switch_overtakes_succeeds_only_where_it_has_deleted() {
+    let world = with_pages_of(1_000);
+    world.on_method("layout", CallFate::HoldAnswer);
+    let deletions = Vec::from_iter((0..GROUPS).map(|n| {
+        let request = json!({ "topic": hex::encode(group_topic(&group(n))) });
+        world.start(world.command("delete-topic", request.into()))
+    }));
+    world.settle();
+    world.without_faults();
+    world.reshard_until(2, "pruning").expect("switched");
+    world.let_answers_go();
+    world.settle();
+    for (deletion, log) in deletions.iter().zip(every_log(&world)) {
+        assert_eq!(deletion.take().expect("an answer").is_ok(), log.is_empty());
+    }
 }
