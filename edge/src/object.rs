@@ -139,7 +139,7 @@ fn open_registry(platform: &DurableObject) -> Result<RegistryProgram, Status> {
             if error == RegistryOpenError::Lost {
                 data_lost()
             } else {
-                Status::unavailable("the Registry cannot be opened")
+                Status::unavailable(format!("the Registry cannot be opened: {}", error.summary()))
             }
         })?;
     Ok(Rc::new(move |method, request| {

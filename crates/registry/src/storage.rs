@@ -117,6 +117,38 @@ pub enum RegistryOpenError {
     Sql(#[from] SqlError),
 }
 
+impl RegistryOpenError {
+    /// The cause and its remedy, without any key or stored value. So any caller may see it.
+    #[must_use]
+    pub const fn summary(&self) -> &'static str {
+        match self {
+            Self::Lost => "it has no data, but CONCLAVE_REGISTRY_KEY is set; restore a backup",
+            Self::PinMismatch { .. } => {
+                "it has another key than CONCLAVE_REGISTRY_KEY; restore a backup with that key, or correct the variable"
+            }
+            Self::SignerMismatch { .. } => {
+                "CONCLAVE_REGISTRY_SEED belongs to another key; put the earlier seed back, or delete the secret if there was none"
+            }
+            Self::SeedMissing { .. } => {
+                "the seed of its newest key is missing; set CONCLAVE_REGISTRY_SEED to that seed"
+            }
+            Self::WireVersionMismatch { .. } => {
+                "its cards have another wire version; deploy the release that wrote them"
+            }
+            Self::Migration(MigrationError::EarlierSchema { .. }) => {
+                "its data is too old for this release; deploy the release that wrote it"
+            }
+            Self::Migration(MigrationError::LaterSchema { .. }) => {
+                "its data is from a later release; deploy that release again"
+            }
+            Self::BrokenRotation => "a stored key rotation is damaged; restore a backup",
+            Self::Migration(MigrationError::Storage(_)) | Self::Sql(_) => {
+                "its storage fails, and the log says how; restore a backup if that lasts"
+            }
+        }
+    }
+}
+
 /// Creates or migrates the storage, and checks that it matches the configuration. Returns the signing keys.
 /// All is one transaction, so a storage that does not open is not migrated either.
 pub(crate) fn open<S: Sql>(

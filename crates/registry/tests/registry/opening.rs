@@ -95,6 +95,15 @@ fn a_storage_of_another_signer_is_refused() {
 }
 
 #[test]
+fn a_wrong_and_a_missing_seed_each_name_their_remedy() {
+    let file = File::new("remedy");
+    drop(file.open(Some([1; 32]), 1).unwrap());
+    let summary = |seed| file.open(seed, 1).unwrap_err().summary();
+    assert!(summary(Some([2; 32])).contains("put the earlier seed back"));
+    assert!(summary(None).contains("set CONCLAVE_REGISTRY_SEED"));
+}
+
+#[test]
 fn with_a_pinned_key_only_the_storage_of_that_key_opens_and_none_is_created() {
     let file = File::new("pinned");
     let uri_of = |number| key(number).public_key().thumbprint_uri();
