@@ -98,7 +98,7 @@ async fn run(
     }
     let command = Command::parse(name, &Body::decode(bytes.into())?)?;
     if let Command::RestoreBegin(plan) = &command {
-        registry_commands::check_keys(&settings.registry, plan)?;
+        registry_commands::check_restore(&settings.registry, plan)?;
     }
     let mut response = platform.backend(&settings.backend).operate(&command).await?;
     if matches!(command, Command::Status) {

@@ -148,6 +148,17 @@ describe("backup and restore", () => {
     await operate(seeded.url, "restore", place);
   });
 
+  test("a backup whose Registry this release cannot read is refused before anything stops", async () => {
+    const manifest = await postCommand(deployment.url, "backup-begin");
+    await postCommand(deployment.url, "backup-end");
+    const link = new OperatorLink(deployment.url, OPERATOR.CONCLAVE_OPERATOR_TOKEN);
+    const begin = (change) => link.call("restore-begin", { ...manifest, ...change });
+    const schemaVersions = { ...manifest.schemaVersions, registry: 1 };
+    await assert.rejects(begin({ schemaVersions }), /schema version 1 for "registry"/);
+    await assert.rejects(begin({ registry: { ...manifest.registry, wireVersion: "2020.101.0" } }), /wire version/);
+    await sayToAll("not stopped");
+  });
+
   test("with the key that a backup advises, an empty deployment takes no name or envelope until that backup is restored", async (context) => {
     const place = path.join(folder.path, "pinned");
     // For an address on this machine, the advice is no warning.
@@ -163,7 +174,6 @@ describe("backup and restore", () => {
     });
     assert.ok(hasWarnings);
     const [, CONCLAVE_REGISTRY_KEY] = /CONCLAVE_REGISTRY_KEY=(\S+)/.exec(text);
-    // It has one shard, as after a reshard. One envelope in it would keep the backup of two shards out.
     const lost = await Deployment.start({ shards: 1, variables: { ...OPERATOR, CONCLAVE_REGISTRY_KEY } });
     context.after(() => lost.stop());
     const publish = () => connect(lost.url).publish.publish({ envelopes: [groupMessage(groups[0], "too early")] });
@@ -177,6 +187,34 @@ describe("backup and restore", () => {
     await publish();
     assert.deepEqual((await operate(lost.url, "status")).warnings, []);
     assert.doesNotMatch((await runOperator(lost.url, ["backup", `${place}-2`])).stdout, /CONCLAVE_REGISTRY_KEY/);
+  });
+
+  test("a resharded deployment that was lost, and has served a client since, gets its shards back", async (context) => {
+    const place = path.join(folder.path, "resharded");
+    const publish = (url, text) =>
+      connect(url).publish.publish({ envelopes: groups.map((group) => groupMessage(group, text)) });
+    let site = await Deployment.start({ shards: 1, variables: OPERATOR });
+    context.after(() => site.stop());
+    const restart = async (added) => {
+      await site.stop();
+      site = await Deployment.start({ shards: 1, state: `${place}-state`, variables: { ...OPERATOR, ...added } });
+    };
+    await publish(site.url, "kept");
+    await operate(site.url, "reshard", "4");
+    const expected = await readAll(site.url);
+    const { registry } = await operate(site.url, "backup", place);
+
+    await restart({});
+    await publish(site.url, "after the loss");
+    await restart({ CONCLAVE_REGISTRY_KEY: registry.firstKey });
+    const warned = await runOperator(site.url, ["status"]);
+    assert.match(warned.stdout, /has another key than CONCLAVE_REGISTRY_KEY.*restore/);
+    const { stdout, stderr } = await runOperator(site.url, ["restore", place, "--yes"]);
+    assert.match(stdout, /number of shards from 1 to 4/, stderr);
+    assert.deepEqual(await readAll(site.url), expected);
+    await publish(site.url, "after the restore");
+    const { shards, warnings } = await operate(site.url, "status");
+    assert.deepEqual({ shards, warnings }, { shards: 4, warnings: [] });
   });
 
   test("a restore can keep the Registry, and continues at a sequence id from the clock", async () => {

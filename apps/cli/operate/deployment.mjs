@@ -19,8 +19,9 @@ const OWN_ANSWER = "conclave-operator";
  * @typedef {{ identifier: string, version: string, shards: number, shardCapacityBytes: number, routerInstance: string | null,
  *   lastSequenceId: number | null, closedBoundary: number | null, sequencerEpoch: number | null, serving: boolean,
  *   error: string | null, objects: ObjectStatus[], settings: [label: string, text: string][] }} Status
- * @typedef {{ backup: string, identifier: string, shards: number, version: string, schemaVersion: number, takenMs: number,
- *   objects: string[], hasFiles: boolean, registry?: { firstKey: string, isPinned: boolean } }} Snapshot
+ * @typedef {{ backup: string, identifier: string, shards: number, version: string, takenMs: number,
+ *   schemaVersions: Record<string, number>, objects: string[], hasFiles: boolean,
+ *   registry?: { firstKey: string, isPinned: boolean } }} Snapshot
  * @typedef {{ name: string, state: string, registeredMs: number, openedMs: number, retiredMs: number | null }} Device
  * @typedef {{ envelopes: number, bytes: number }} Usage
  * @typedef {{

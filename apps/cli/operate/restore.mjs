@@ -2,6 +2,7 @@
 
 /** @import { Manifest } from "./archive.mjs" */
 /** @import { Context } from "./commands.mjs" */
+/** @import { Status } from "./deployment.mjs" */
 import { Failure, messageOf } from "../shared/failure.mjs";
 import { agentWarnings, checkAgent } from "./agent.mjs";
 import { Archive } from "./archive.mjs";
@@ -12,24 +13,30 @@ import { PageSender } from "./page_sender.mjs";
 /** The command `restore`. */
 export async function restore(/** @type {Context} */ context) {
   const { deployment, agent, argument } = context;
-  const { identifier } = await deployment.call("status");
+  const before = await deployment.call("status");
   const archive = new Archive(argument);
   const manifest = await archive.readManifest();
-  const routerInstance = await restoreBackend(context, archive, manifest, identifier);
+  const routerInstance = await restoreBackend(context, archive, manifest, before);
   const lines = [
     `Restored ${describe(manifest)}.`,
     `The Router instance is now ${routerInstance}. Files that were uploaded since the backup are gone.`,
+    ...shardChange(before, manifest),
     NOT_IN_BACKUP,
     "If you have suspended a name or erased a user since the backup, do that again.",
   ];
   return resultOf({ ...summary(manifest), routerInstance }, lines, agentWarnings(await checkAgent(agent)));
 }
 
+/** One sentence if the backup has another number of shards than the deployment, or none. */
+function shardChange(/** @type {Status} */ before, /** @type {Manifest} */ { shards }) {
+  return shards === before.shards ? [] : [`This changes the number of shards from ${before.shards} to ${shards}.`];
+}
+
 /**
  * Returns the new Router instance.
- * @param {Context} context @param {Archive} archive @param {Manifest} manifest @param {string} identifier
+ * @param {Context} context @param {Archive} archive @param {Manifest} manifest @param {Status} before
  */
-async function restoreBackend({ deployment, keepRegistry, confirm }, archive, manifest, identifier) {
+async function restoreBackend({ deployment, keepRegistry, confirm }, archive, manifest, before) {
   /** @type {Buffer} */
   let largestPage = Buffer.of();
   await readPages(archive, manifest, "Checked", async (_object, _checksum, page) => {
@@ -39,7 +46,8 @@ async function restoreBackend({ deployment, keepRegistry, confirm }, archive, ma
   if (keepRegistry) manifest.objects = manifest.objects.filter((object) => object !== "registry");
   const stored = manifest.hasFiles ? "ALL files and envelopes" : "ALL envelopes";
   const replaced = keepRegistry ? stored : `${stored}, names and suspensions`;
-  await confirm(`This replaces ${replaced} at ${deployment.url} with ${describe(manifest)}.`, identifier);
+  const warning = `This replaces ${replaced} at ${deployment.url} with ${describe(manifest)}.`;
+  await confirm([warning, ...shardChange(before, manifest)].join(" "), before.identifier);
   /** @type {(error: unknown) => never} */
   const unfinished = (error) => {
     throw new Failure(

@@ -1,9 +1,9 @@
 //! Translates the operator's commands into calls of the [`Registry`].
 
-use conclave_crypto::{Randomness, registry_keys::ROTATION_NOTICE_SECONDS};
+use conclave_crypto::{Randomness, WIRE_VERSION, registry_keys::ROTATION_NOTICE_SECONDS};
 use conclave_grpc_web::Status;
 use conclave_proto::conclave::registry::v1::{Device, device::State};
-use conclave_registry::{Registry, RegistryConfiguration};
+use conclave_registry::{Registry, RegistryConfiguration, SCHEMA};
 use conclave_sql::Sql;
 use conclave_topiclog::command::{Body, Command, RestorePlan, Step};
 use prost::bytes::Bytes;
@@ -50,6 +50,8 @@ pub fn handle(
             "firstKey": registry.signer().thumbprint_uri(),
             "isPinned": registry.is_pinned(),
             "configuredKey": registry.configured_key().map(|key| key.thumbprint_uri()),
+            "schemaVersion": SCHEMA.current(),
+            "wireVersion": WIRE_VERSION.to_string(),
         }),
         Command::NameToken { name, seconds } => {
             json!({ "token": registry.issue_token(&name, seconds, now_ns, randomness)? })
@@ -80,12 +82,12 @@ fn describe(device: &Device) -> Value {
     })
 }
 
-/// Checks a restore for a key that is not the pinned one, and for a seed that the deployment lacks. Calls no object,
-/// because the Registry may be damaged or stopped.
+/// Checks a restore for a key that is not the pinned one, for data that this release cannot read, and for a seed that the
+/// deployment lacks. Calls no object, because the Registry may be damaged or stopped.
 ///
 /// # Errors
 /// FAILED_PRECONDITION if the restored Registry would not open.
-pub fn check_keys(configuration: &RegistryConfiguration, plan: &RestorePlan) -> Result<(), Status> {
+pub fn check_restore(configuration: &RegistryConfiguration, plan: &RestorePlan) -> Result<(), Status> {
     if let Some(first_key) = plan.first_key.as_deref()
         && let Some(pinned) = configuration.pin_against(first_key)
     {
@@ -93,10 +95,19 @@ pub fn check_keys(configuration: &RegistryConfiguration, plan: &RestorePlan) -> 
             "the backup has the key {first_key}, but CONCLAVE_REGISTRY_KEY is {pinned}"
         )));
     }
+    if plan.keep_registry {
+        return Ok(());
+    }
+    plan.check_schema("registry", &SCHEMA)?;
+    if plan.wire_version != Some(WIRE_VERSION.to_string()) {
+        return Err(Status::failed_precondition(format!(
+            "the backup's cards have another wire version than {WIRE_VERSION}; restore it with the release that made it"
+        )));
+    }
     let Some(needed) = plan.configured_key.as_deref() else {
         return Ok(());
     };
-    if plan.keep_registry || configuration.keys().any(|key| key.thumbprint_uri() == needed) {
+    if configuration.keys().any(|key| key.thumbprint_uri() == needed) {
         return Ok(());
     }
     Err(Status::failed_precondition(format!(

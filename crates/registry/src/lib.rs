@@ -68,7 +68,7 @@ pub use name_token::TOKEN_LIFETIME_SECONDS_DEFAULT;
 pub use registration::MINT_ATTEMPTS_MAX;
 pub use request::REQUEST_BYTES_MAX;
 pub use rotation::Rotated;
-pub use storage::RegistryOpenError;
+pub use storage::{RegistryOpenError, SCHEMA};
 pub use suspension::SUSPENDED_NAMES_MAX;
 pub use timestamp::TIMESTAMP_AGENTS_MAX;
 

@@ -9,7 +9,8 @@ use crate::{RegistryConfiguration, rotation::Signers};
 use conclave_crypto::{AgentKey, Randomness, WireVersion, randomness::random_array};
 use conclave_sql::{MigrationError, Row, Schema, Sql, SqlError, Value};
 
-const SCHEMA: Schema = Schema {
+/// The versions of the Registry's database that this build can open.
+pub const SCHEMA: Schema = Schema {
     baseline: 2,
     tables: TABLES,
     migrations: &[],

@@ -1,5 +1,5 @@
-//! The deployment record: the identifier, which never changes; the shard count and slot table, which a reshard changes; and
-//! the Router instance, which changes when storage is restored to an earlier state. Start at `ensure`.
+//! The deployment record: the identifier, which never changes; the shard count and slot table, which a reshard or a restore changes;
+//! and the Router instance, which changes when storage is restored to an earlier state. Start at `ensure`.
 //!
 //! Shard 0 creates the record from its configuration, because it exists at every shard count. The other objects fetch
 //! it from there. From then on the record decides the shard count, whatever the configuration says.
@@ -125,12 +125,8 @@ impl<P: ObjectPlatform> DeploymentRecordStore<P> {
         }
         let record = Rc::new(record);
         let current = in_effect(&record, &self.configuration)?;
-        let is_included = match self.name {
-            ObjectName::Shard(index) => index < record.shard_count,
-            name => name == ObjectName::sequencer(record.shard_count),
-        };
         // Only a wrong guess leads here. The object stays without a record, so that it can join the deployment later.
-        if !is_included {
+        if self.name.is_surplus(record.shard_count) {
             return Err(moved::to(record.shard_count));
         }
         store(self.platform.sql(), &record).map_err(status::from_sql_error)?;

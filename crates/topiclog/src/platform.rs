@@ -42,6 +42,15 @@ pub enum ObjectName {
 }
 
 impl ObjectName {
+    /// Whether this is a shard or the Sequencer, and a deployment of `shard_count` shards does not use it.
+    pub(crate) const fn is_surplus(self, shard_count: u32) -> bool {
+        match self {
+            Self::Shard(index) => index >= shard_count,
+            Self::Sequencer => shard_count == 1,
+            _ => false,
+        }
+    }
+
     /// The inverse of `to_string`. `None` for a name of no object.
     #[must_use]
     pub fn parse(name: &str) -> Option<Self> {

@@ -53,7 +53,7 @@ pub(crate) struct Progress {
     pub(crate) bytes: u64,
     /// The value of `CONCLAVE_RESTORED` at the last search for unlisted segments.
     pub(crate) restore_label: String,
-    /// Whether a backup was restored since that search.
+    /// Whether a restore or a reshard has replaced the database since that search.
     pub(crate) is_restored: bool,
     /// Why archiving fails, or empty.
     pub(crate) failure: String,

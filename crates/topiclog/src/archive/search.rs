@@ -1,5 +1,5 @@
 //! Finds orphans: stored segments that their owner does not list. They exist only after its database was replaced by an
-//! earlier one.
+//! earlier one, or emptied by a restore.
 
 use std::cell::RefCell;
 

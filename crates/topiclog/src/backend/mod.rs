@@ -9,7 +9,7 @@
 //! - `files`: CreateUpload, and the upload and download of a file;
 //! - [`registry`]: adds the caller to requests for the Registry, and caches GetSigner;
 //! - `push`: the RPCs for push notifications;
-//! - `operator`: the operator's commands; `reshard`: the one that adds shards;
+//! - `operator`: the operator's commands; `restore` and `reshard`: the two that change the shards;
 //! - [`health`]: the health protocol;
 //! - `quotas`: limits each caller's use of memory and chain nodes; `receiving` counts a body as it arrives;
 //! - [`streams`]: opens streams;
@@ -33,6 +33,7 @@ mod receiving;
 mod registry;
 mod rerouting;
 mod reshard;
+mod restore;
 mod routes;
 mod sized_read;
 mod streams;

@@ -9,22 +9,20 @@ use conclave_proto::conclave::operator::v1::GetStatusResponse;
 use futures_util::future::join_all;
 use serde_json::{Value, json};
 
-use super::{Backend, CallContext, decode_message};
+use super::{Backend, CallContext, decode_message, restore::schema_versions};
 use crate::{
     SERVER_VERSION,
     activity::Count,
     archive::report::ShardStorage,
-    command::{self, Body, Command, RestorePlan, Step, no_such_object},
-    deployment_record,
+    command::{self, Body, Command, Step, no_such_object},
     host::{self, Layout},
     platform::{ObjectName, Platform},
-    shard,
 };
 
 /// How long an object may take to report its state, in milliseconds.
 const INSPECT_DEADLINE_MS: u32 = 4_000;
 /// How long an object may take for any other command, in milliseconds. Dropping large tables is the slowest.
-const COMMAND_DEADLINE_MS: u32 = 60_000;
+pub(super) const COMMAND_DEADLINE_MS: u32 = 60_000;
 
 impl<P: Platform> Backend<P> {
     /// Runs one command of the operator.
@@ -76,11 +74,7 @@ impl<P: Platform> Backend<P> {
                 restore,
                 keep_registry,
                 has_files,
-            } => {
-                let backend = self.routed_by_layout().await?;
-                let objects = backend.objects_to_restore(*keep_registry, *has_files);
-                backend.finish_restore(restore, &objects).await
-            }
+            } => self.finish_restore(restore, *keep_registry, *has_files).await,
             Command::Reshard {
                 shards,
                 id,
@@ -215,80 +209,11 @@ impl<P: Platform> Backend<P> {
             "shards": shards,
             "version": SERVER_VERSION,
             "registry": keys,
-            "schemaVersion": shard::SCHEMA.current(),
+            "schemaVersions": schema_versions(&keys),
             "hasFiles": objects.contains(&ObjectName::Files),
             "takenMs": self.platform.now_ns() / 1_000_000,
             "objects": Vec::from_iter(objects.iter().map(ToString::to_string)),
         })))
-    }
-
-    /// Checks that the backup fits this deployment, then stops every object.
-    async fn begin_restore(&self, plan: &RestorePlan) -> Result<Body, Status> {
-        let (identifier, shards) = (&plan.identifier, plan.shards);
-        if *identifier != self.configuration.identifier {
-            return Err(Status::failed_precondition(format!(
-                "the backup needs CONCLAVE_IDENTIFIER = {identifier:?}, but this deployment has {:?}",
-                self.configuration.identifier
-            )));
-        }
-        let layout = self.layout().await?.without_reshard()?;
-        // The first health check fixes the count, so a new deployment may have one shard before its operator can act.
-        if shards != layout.shard_count && !layout.is_one_empty_shard {
-            return Err(Status::failed_precondition(format!(
-                "the backup has {shards} shard(s), but this deployment has {}; restore into a new deployment without CONCLAVE_SHARDS",
-                layout.shard_count
-            )));
-        }
-        if plan.schema_version < shard::SCHEMA.baseline {
-            return Err(Status::failed_precondition(format!(
-                "the backup has schema version {}, and this release reads none before {}; restore it with the release that made it",
-                plan.schema_version,
-                shard::SCHEMA.baseline
-            )));
-        }
-        if plan.schema_version > shard::SCHEMA.current() {
-            return Err(Status::failed_precondition(
-                "the backup is from a later release; upgrade the deployment first",
-            ));
-        }
-        if plan.keep_registry && self.registry_keys().await?["firstKey"].as_str() != plan.first_key.as_deref()
-        {
-            return Err(Status::failed_precondition(
-                "the Registry cannot be kept, because the backup comes from a Registry with another key",
-            ));
-        }
-        let objects = self
-            .routed_by(shards)
-            .objects_to_restore(plan.keep_registry, plan.has_files);
-        let restore = deployment_record::mint_router_instance(&self.platform);
-        let response = json!({ "restore": restore, "backup": plan.backup, "shards": shards, "hasFiles": plan.has_files });
-        let backup = plan.backup.clone();
-        let stop = Command::Step(Step::RestoreStop {
-            restore,
-            backup,
-            shards,
-        });
-        // The Sequencer stops first and starts last. Without it, nothing is published and health is NOT_SERVING.
-        for group in [&objects[..1], &objects[1..]] {
-            self.command_all(group, &stop, COMMAND_DEADLINE_MS).await?;
-        }
-        Ok(response.into())
-    }
-
-    async fn finish_restore(&self, restore: &str, objects: &[ObjectName]) -> Result<Body, Status> {
-        let check = Command::Step(Step::RestoreCheck {
-            restore: restore.to_owned(),
-        });
-        let start = Command::Step(Step::RestoreStart {
-            restore: restore.to_owned(),
-            others: Vec::from_iter(objects[1..].iter().map(ToString::to_string)),
-        });
-        for (group, step) in [(objects, &check), (&objects[..1], &start)] {
-            self.command_all(group, step, COMMAND_DEADLINE_MS).await?;
-        }
-        self.ask_sequencer("instance", &CallContext::operator()).await?;
-        self.refresh_access_list().await;
-        Ok(json!({ "routerInstance": *self.router_instance.borrow() }).into())
     }
 
     /// Changes who may call. This process applies the change at once, and the others at their next refresh.
@@ -320,7 +245,7 @@ impl<P: Platform> Backend<P> {
     }
 
     /// All objects of the deployment. The first one acts as the Sequencer.
-    fn objects(&self) -> Vec<ObjectName> {
+    pub(super) fn objects(&self) -> Vec<ObjectName> {
         let shards = (0..self.routing.shard_count()).map(ObjectName::Shard);
         let mut objects = Vec::from_iter(
             [self.sequencer()]
@@ -333,16 +258,7 @@ impl<P: Platform> Backend<P> {
         objects
     }
 
-    fn objects_to_restore(&self, keep_registry: bool, has_files: bool) -> Vec<ObjectName> {
-        let mut objects = self.objects();
-        objects.retain(|object| *object != ObjectName::Registry || !keep_registry);
-        // The backup decides, not the settings: the operator may turn files on afterwards.
-        objects.retain(|object| *object != ObjectName::Files);
-        objects.extend(has_files.then_some(ObjectName::Files));
-        objects
-    }
-
-    async fn registry_keys(&self) -> Result<Value, Status> {
+    pub(super) async fn registry_keys(&self) -> Result<Value, Status> {
         Ok(self
             .command(
                 ObjectName::Registry,
@@ -361,7 +277,7 @@ impl<P: Platform> Backend<P> {
     }
 
     /// Sends a command to several objects at once. Waits for all of them, and fails if any fails.
-    async fn command_all(
+    pub(super) async fn command_all(
         &self,
         objects: &[ObjectName],
         command: &Command,
@@ -386,7 +302,12 @@ impl<P: Platform> Backend<P> {
     }
 
     /// Sends a command to one object. An error names the object.
-    async fn command(&self, object: ObjectName, command: &Command, deadline_ms: u32) -> Result<Body, Status> {
+    pub(super) async fn command(
+        &self,
+        object: ObjectName,
+        command: &Command,
+        deadline_ms: u32,
+    ) -> Result<Body, Status> {
         let (method, request) = command.to_call();
         command::call(&self.platform, object, &method, request, deadline_ms).await
     }

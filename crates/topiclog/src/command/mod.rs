@@ -5,11 +5,15 @@
 mod body;
 mod wire;
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 use conclave_crypto::{AgentName, UserId};
 use conclave_envelope::Topic;
 use conclave_grpc_web::Status;
 use conclave_limits::CallerId;
+use conclave_sql::Schema;
+use serde::{Deserialize, Serialize};
 
 use crate::{
     answer,
@@ -163,7 +167,7 @@ pub enum Command {
 pub enum Step {
     /// Reports the object's state and size.
     Inspect,
-    /// Reports the Registry's first key, and its configured one.
+    /// Reports the Registry's first key, its configured one, and the versions of its data.
     Keys,
     /// Takes a snapshot and pauses.
     BackupPause {
@@ -177,7 +181,7 @@ pub enum Step {
         /// The id of the backup.
         backup: String,
     },
-    /// Stops the object's program.
+    /// Stops the object's program, and answers with the [`HighWater`] that the object has stored.
     RestoreStop {
         /// The id of the restore, which is also the new Router instance.
         restore: String,
@@ -185,8 +189,10 @@ pub enum Step {
         backup: String,
         /// The shard count of the backup.
         shards: u32,
+        /// What the objects that stopped earlier have answered.
+        high_water: HighWater,
     },
-    /// Checks that all pages have arrived and that the program opens.
+    /// Checks that all pages have arrived and that the program opens. Empties an object that the backup's shard count does not use.
     RestoreCheck {
         /// The id of the restore.
         restore: String,
@@ -200,6 +206,25 @@ pub enum Step {
     },
 }
 
+/// The high-water marks of a deployment that is being restored. They outlive its data, and any restore that does not finish.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HighWater {
+    /// No higher sequence id was in use.
+    pub sequence_id: u64,
+    /// No more shards than this have data, or are stopped.
+    pub shard_count: u32,
+}
+
+impl HighWater {
+    /// The higher value of each mark.
+    pub(crate) fn merge(self, other: Self) -> Self {
+        Self {
+            sequence_id: self.sequence_id.max(other.sequence_id),
+            shard_count: self.shard_count.max(other.shard_count),
+        }
+    }
+}
+
 /// The facts of a backup's manifest that decide whether it can be restored, and the operator's choice.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RestorePlan {
@@ -209,8 +234,10 @@ pub struct RestorePlan {
     pub identifier: String,
     /// Its shard count.
     pub shards: u32,
-    /// The schema version of its shards.
-    pub schema_version: u32,
+    /// The schema version of each kind of object, such as `shard` or `registry`.
+    pub schema_versions: BTreeMap<String, u64>,
+    /// The wire version of its Registry's cards.
+    pub wire_version: Option<String>,
     /// The thumbprint URI of its Registry's first key.
     pub first_key: Option<String>,
     /// The thumbprint URI of the key whose seed must be configured, if there is one.
@@ -219,6 +246,30 @@ pub struct RestorePlan {
     pub keep_registry: bool,
     /// Whether the backup has the files. Otherwise the deployment keeps its own.
     pub has_files: bool,
+}
+
+impl RestorePlan {
+    /// Checks that `schema` can open the backup's objects of one `kind`. Finding that out from the pages would be too late,
+    /// because the first page deletes the present data.
+    ///
+    /// # Errors
+    /// FAILED_PRECONDITION if their version is too old, too new or unknown.
+    pub fn check_schema(&self, kind: &str, schema: &Schema) -> Result<(), Status> {
+        let reason = match self.schema_versions.get(kind).copied() {
+            None => format!(
+                "the backup has no schema version for {kind:?}; restore it with the release that made it"
+            ),
+            Some(version) if version < u64::from(schema.baseline) => format!(
+                "the backup has schema version {version} for {kind:?}, and this release reads none before {}; restore it with the release that made it",
+                schema.baseline
+            ),
+            Some(version) if version > u64::from(schema.current()) => format!(
+                "the backup has schema version {version} for {kind:?}, which is from a later release; upgrade the deployment first"
+            ),
+            Some(_) => return Ok(()),
+        };
+        Err(Status::failed_precondition(reason))
+    }
 }
 
 impl Command {

@@ -5,7 +5,7 @@ use conclave_envelope::Topic;
 use conclave_grpc_web::Status;
 use serde_json::{Value, json};
 
-use super::{Body, Command, RestorePlan, Step, invalid};
+use super::{Body, Command, HighWater, RestorePlan, Step, invalid};
 use crate::{files::Digest, platform::ObjectName, routing::SHARD_COUNT_MAX};
 
 /// An object's method for a command is this prefix and the command's name.
@@ -235,6 +235,7 @@ impl Step {
                 restore: body.text("restore")?,
                 backup: body.text("backup")?,
                 shards: shards_in(body)?,
+                high_water: HighWater::parse(body)?,
             },
             "restore-check" => Self::RestoreCheck {
                 restore: body.text("restore")?,
@@ -261,9 +262,10 @@ impl Step {
                 restore,
                 backup,
                 shards,
+                high_water,
             } => (
                 "restore-stop",
-                json!({ "restore": restore, "backup": backup, "shards": shards }),
+                json!({ "restore": restore, "backup": backup, "shards": shards, "highWater": high_water }),
             ),
             Self::RestoreCheck { restore } => ("restore-check", json!({ "restore": restore })),
             Self::RestoreStart { restore, others } => {
@@ -273,16 +275,32 @@ impl Step {
     }
 }
 
+impl HighWater {
+    /// Reads the marks in the request or the response of [`Step::RestoreStop`].
+    pub(crate) fn parse(body: &Body) -> Result<Self, Status> {
+        serde_json::from_value(body.fields["highWater"].clone()).map_err(|error| invalid("highWater", &error))
+    }
+
+    /// The response to [`Step::RestoreStop`].
+    pub(crate) fn to_body(self) -> Body {
+        json!({ "highWater": self }).into()
+    }
+}
+
 impl RestorePlan {
     fn parse(body: &Body) -> Result<Self, Status> {
-        let key = |name: &str| body.fields["registry"][name].as_str().map(str::to_owned);
+        let versions = body.fields["schemaVersions"].as_object().into_iter().flatten();
+        let of_registry = |name: &str| body.fields["registry"][name].as_str().map(str::to_owned);
         Ok(Self {
             backup: body.text("backup")?,
             identifier: body.text("identifier")?,
             shards: shards_in(body)?,
-            schema_version: body.number("schemaVersion", 1..=u32::MAX)?,
-            first_key: key("firstKey"),
-            configured_key: key("configuredKey"),
+            schema_versions: versions
+                .filter_map(|(kind, version)| Some((kind.clone(), version.as_u64()?)))
+                .collect(),
+            wire_version: of_registry("wireVersion"),
+            first_key: of_registry("firstKey"),
+            configured_key: of_registry("configuredKey"),
             keep_registry: body.fields["keepRegistry"] == true,
             has_files: body.fields["hasFiles"] == true,
         })
@@ -293,8 +311,8 @@ impl RestorePlan {
             "backup": self.backup,
             "identifier": self.identifier,
             "shards": self.shards,
-            "schemaVersion": self.schema_version,
-            "registry": { "firstKey": self.first_key, "configuredKey": self.configured_key },
+            "schemaVersions": self.schema_versions,
+            "registry": { "firstKey": self.first_key, "configuredKey": self.configured_key, "wireVersion": self.wire_version },
             "keepRegistry": self.keep_registry,
             "hasFiles": self.has_files,
         })
@@ -343,8 +361,9 @@ mod tests {
         let fields = json!({
             "object": "shard-3", "limit": 7, "cursor": cursor, "topic": hex::encode([2; 33]),
             "name": "alice", "caller": "api_key:app", "seconds": 60, "offset": 8, "now": true,
-            "backup": "b", "restore": "r", "sha256": "s", "identifier": "i", "shards": 4, "schemaVersion": 2,
-            "registry": { "firstKey": "f", "configuredKey": "c" }, "keepRegistry": true,
+            "backup": "b", "restore": "r", "sha256": "s", "identifier": "i", "shards": 4,
+            "schemaVersions": { "shard": 2 }, "highWater": { "sequence_id": 9, "shard_count": 8 },
+            "registry": { "firstKey": "f", "configuredKey": "c", "wireVersion": "w" }, "keepRegistry": true,
             "others": ["registry"], "listed": 6, "acceptPause": true,
             "hasFiles": true, "id": "p", "user": "auth0|5f7c", "after": "bob", "digest": hex::encode([9; 32]),
         });

@@ -30,7 +30,7 @@ use crate::{
     storage::{self, Schema},
 };
 
-const SCHEMA: Schema = Schema {
+pub(crate) const SCHEMA: Schema = Schema {
     baseline: 3,
     tables: &[
         catalog::SEGMENT_TABLE,

@@ -4,7 +4,10 @@ use conclave_grpc_web::Status;
 use conclave_sql::{Sql, SqlError};
 use serde::{Deserialize, Serialize};
 
-use crate::reshard::{self, Plan, Reshard, Stage};
+use crate::{
+    command::HighWater,
+    reshard::{self, Plan, Reshard, Stage},
+};
 
 /// Not part of any schema, because a restore replaces those tables and this table must outlive it.
 const TABLE: &str =
@@ -40,8 +43,9 @@ pub(super) struct Job {
     pub(super) expires_ms: u64,
     /// How many pages were restored.
     pub(super) pages: u64,
-    /// No sequence id above this one was in use before the restore.
-    pub(super) mark: u64,
+    /// For a restore, what was in use before it. All zero for any other job, and once it is over.
+    #[serde(default)]
+    pub(super) high_water: HighWater,
     /// For a restore, the shard count of its backup.
     pub(super) shard_count: u32,
 }

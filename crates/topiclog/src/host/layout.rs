@@ -2,7 +2,6 @@
 
 use bytes::Bytes;
 use conclave_grpc_web::Status;
-use conclave_sql::Sql as _;
 
 use super::Host;
 use crate::{
@@ -23,9 +22,9 @@ const DEADLINE_MS: u32 = 4_000;
 pub(crate) struct Layout {
     #[prost(uint32, tag = "1")]
     pub(crate) shard_count: u32,
-    /// Whether the only shard has no topics. Such a deployment can take a backup with any count.
-    #[prost(bool, tag = "2")]
-    pub(crate) is_one_empty_shard: bool,
+    /// How many shards an unfinished restore stops, which can be more than its backup has. 0 if there is none.
+    #[prost(uint32, tag = "2")]
+    pub(crate) stopped_shard_count: u32,
     /// Shard 0's part in an unfinished reshard, as JSON. Empty if there is none.
     #[prost(bytes = "bytes", tag = "3")]
     reshard: Bytes,
@@ -53,19 +52,15 @@ impl Layout {
 
 impl<P: ObjectPlatform> Host<P> {
     pub(super) fn layout(&self) -> Result<Layout, Status> {
-        let (job, sql) = (self.job()?, self.platform.sql());
+        let job = self.job()?;
         // A restore deletes the record before it writes the backup's.
         let restoring = job.is_restore().then_some(job.shard_count);
         let shard_count = restoring
             .or_else(|| self.shard_count())
             .unwrap_or(self.configuration.shard_count);
-        let is_empty = || {
-            sql.query("SELECT 1 FROM topic LIMIT 1", &[])
-                .is_ok_and(|rows| rows.is_empty())
-        };
         Ok(Layout {
             shard_count,
-            is_one_empty_shard: shard_count == 1 && self.open().is_ok() && is_empty(),
+            stopped_shard_count: job.high_water.shard_count,
             reshard: job.reshard().map_or_else(Bytes::new, |reshard| {
                 reshard::encode(reshard, Bytes::new()).encode().into()
             }),

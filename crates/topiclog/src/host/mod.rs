@@ -235,7 +235,8 @@ impl<P: ObjectPlatform> Host<P> {
                 restore,
                 backup,
                 shards,
-            })) => done(self.stop(restore, backup, *shards)),
+                high_water,
+            })) => self.stop(restore, backup, *shards, *high_water),
             Some(Command::RestorePiece {
                 restore,
                 offset,

@@ -13,11 +13,11 @@ use super::{
     Host,
     backup::checksum,
     job::{Job, Phase},
-    pages, snapshot,
+    pages, snapshot, tables,
 };
 use crate::{
     archive::catalog,
-    command::{self, Command, Step, invalid, no_such_object},
+    command::{self, Body, Command, HighWater, Step, invalid, no_such_object},
     deployment_record,
     platform::{ObjectName, ObjectPlatform},
     sequencer::allocator,
@@ -28,24 +28,44 @@ const START_DEADLINE_MS: u32 = 30_000;
 
 impl<P: ObjectPlatform> Host<P> {
     /// Stops the program and closes its streams. Replaces an unfinished restore. Deletes no data yet.
-    pub(super) fn stop(&self, id: &str, backup: &str, shard_count: u32) -> Result<(), Status> {
+    ///
+    /// Stores and returns the higher of `known` and this object's own marks. A repeated call can only raise them.
+    pub(super) fn stop(
+        &self,
+        id: &str,
+        backup: &str,
+        shard_count: u32,
+        known: HighWater,
+    ) -> Result<Body, Status> {
         let (previous, sql) = (self.job()?, self.platform.sql());
         previous.check_no_reshard()?;
-        if previous.id == id {
-            return Ok(());
-        }
-        let job = Job {
-            id: id.to_owned(),
-            phase: Phase::Restoring,
-            source: backup.to_owned(),
-            // An empty or damaged object has no mark, and must still be restored.
-            mark: allocator::stored_mark(sql).unwrap_or(0).max(previous.mark),
-            shard_count,
-            ..Job::default()
+        // Expected: an empty or damaged object has neither value, and must still be restored.
+        let own = HighWater {
+            sequence_id: allocator::stored_mark(sql).unwrap_or(0),
+            shard_count: self.shard_count().unwrap_or(0),
         };
-        self.advance(job, &|| snapshot::discard(sql))?;
-        self.halt();
-        Ok(())
+        let high_water = known.merge(own).merge(previous.high_water);
+        if previous.id != id {
+            let job = Job {
+                id: id.to_owned(),
+                phase: Phase::Restoring,
+                source: backup.to_owned(),
+                high_water,
+                shard_count,
+                ..Job::default()
+            };
+            self.advance(job, &|| snapshot::discard(sql))?;
+            self.halt();
+        } else if previous.phase == Phase::Restoring {
+            self.advance(
+                Job {
+                    high_water,
+                    ..previous
+                },
+                &|| Ok(()),
+            )?;
+        }
+        Ok(high_water.to_body())
     }
 
     /// Keeps a piece of the next page.
@@ -105,7 +125,7 @@ impl<P: ObjectPlatform> Host<P> {
                     deployment_record::replace_router_instance(sql, &job.id)?;
                 }
                 if page.is_last && self.name == ObjectName::sequencer(job.shard_count) {
-                    allocator::skip_lost_ids(sql, job.mark, self.now_ms())?;
+                    allocator::skip_lost_ids(sql, job.high_water.sequence_id, self.now_ms())?;
                 }
                 Ok(())
             },
@@ -114,9 +134,16 @@ impl<P: ObjectPlatform> Host<P> {
     }
 
     /// Checks that all pages have arrived and that the program opens. Opening also migrates the tables of an older backup.
+    ///
+    /// A surplus object gets no pages, and is emptied here. Without a deployment record, it answers *moved* until a reshard needs it.
     pub(super) fn check_restored(&self, id: &str) -> Result<(), Status> {
         let job = self.restore_of(id)?;
         match job.phase {
+            Phase::Restoring if self.name.is_surplus(job.shard_count) => {
+                let phase = Phase::Restored;
+                self.advance(Job { phase, ..job }, &|| tables::drop_all(self.platform.sql()))?;
+                self.open_program()?.gate.stop();
+            }
             Phase::Restoring => return Err(Status::failed_precondition("pages of the backup are missing")),
             Phase::Restored => self.open_program()?.gate.stop(),
             _ => {}
@@ -156,6 +183,7 @@ impl<P: ObjectPlatform> Host<P> {
             self.advance(
                 Job {
                     phase: Phase::Over,
+                    high_water: HighWater::default(),
                     ..job
                 },
                 &|| match self.archive {

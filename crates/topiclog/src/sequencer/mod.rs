@@ -29,7 +29,7 @@ use crate::{
 use allocator::Allocator;
 pub use allocator::{ALLOCATION_COUNT_MAX, MARK_STEP, SEQUENCE_ID_MAX};
 
-const SCHEMA: Schema = Schema {
+pub(crate) const SCHEMA: Schema = Schema {
     baseline: 1,
     tables: &[deployment_record::TABLE, allocator::TABLE],
     migrations: &[],

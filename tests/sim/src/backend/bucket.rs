@@ -28,6 +28,8 @@ pub struct SimulatedBucket {
     pub folders: RefCell<BTreeMap<ObjectName, Files>>,
     /// How many requests were sent.
     pub requests: Cell<usize>,
+    /// How many of them read a file.
+    pub reads: Cell<usize>,
 }
 
 /// One object's view of the bucket.
@@ -75,6 +77,7 @@ impl Bucket for Folder {
     }
 
     async fn get(&self, name: &str, start: u64, length: u64) -> Result<Option<Bytes>, CallError> {
+        self.world.bucket.reads.update(|count| count + 1);
         let name = name.to_owned();
         self.request(move |files| Some(files.get(&name)?.slice(start as usize..(start + length) as usize)))
             .await

@@ -111,7 +111,9 @@ fn a_backup_has_the_files_of_its_moment_and_restores_to_either_location() {
                 .any(|page| String::from_utf8_lossy(&page.data).contains("uploader-7"))
         );
 
-        let elsewhere = world_with_files(!from_bucket, |_| {});
+        // With the same seed, it could draw a name that a piece in the backup already has.
+        let elsewhere = World::seeded((*world.configuration()).clone(), 2);
+        elsewhere.bucket().is_bound.set(!from_bucket);
         for target in [&elsewhere, &world] {
             target.restore(&backup).expect("restored");
         }

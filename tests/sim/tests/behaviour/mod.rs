@@ -35,6 +35,7 @@ mod reshard;
 mod reshard_copy;
 mod reshard_faults;
 mod restore;
+mod restore_shards;
 mod retention;
 mod services;
 mod signer;

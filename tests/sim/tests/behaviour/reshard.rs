@@ -245,7 +245,7 @@ fn archived_bodies_stay_where_they_are_in_the_copy_and_end_with_their_own_shard(
         let before = logs(&world);
         let archive_calls = || {
             let volume = ObjectName::Archive { shard: 0, volume: 0 };
-            world.bucket().requests.get() + world.calls(volume, "get")
+            world.bucket().reads.get() + world.calls(volume, "get")
         };
         let calls = archive_calls();
         world.reshard(4);

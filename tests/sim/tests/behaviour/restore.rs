@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use conclave_grpc_web::Code;
 use conclave_topiclog::{host::FINISH_AFTER_MS, platform::ObjectName};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::{
     client::*,
@@ -165,22 +165,24 @@ fn a_restore_ends_the_publishes_and_streams_that_began_before_it() {
 
 #[test]
 fn a_backup_that_does_not_fit_is_refused_before_anything_stops() {
-    let world = World::new(1);
-    let manifest = world.back_up().manifest;
-    for (field, value) in [
-        ("identifier", json!("other")),
-        ("shards", json!(2)),
-        ("schemaVersion", json!(4)),
-        ("schemaVersion", json!(1_000)),
-    ] {
-        let mut changed = manifest.clone();
-        changed[field] = value.clone();
-        assert_eq!(
-            code(world.operate("restore-begin", &changed)),
-            Code::FailedPrecondition
-        );
-        say_everywhere(&world, &format!("{field} {value}"));
+    let world = World::new(2);
+    let mut manifest = world.back_up().manifest;
+    manifest["hasFiles"] = true.into();
+    let assert_refused = |changed: &Value, reason: &str| {
+        let refusal = world.operate("restore-begin", changed).expect_err(reason);
+        assert_eq!(refusal.code, Code::FailedPrecondition);
+        assert!(refusal.message.contains(reason), "{}", refusal.message);
+        say_everywhere(&world, &changed.to_string());
+    };
+    for kind in ["dispatcher", "files", "sequencer", "shard"] {
+        for version in [json!(0), json!(1_000), Value::Null] {
+            let mut changed = manifest.clone();
+            changed["schemaVersions"][kind] = version;
+            assert_refused(&changed, kind);
+        }
     }
+    manifest["identifier"] = "other".into();
+    assert_refused(&manifest, "CONCLAVE_IDENTIFIER");
 }
 
 #[test]
@@ -197,7 +199,6 @@ fn a_new_deployment_with_one_shard_takes_the_shard_count_of_the_backup() {
         assert_eq!(new.read_all(&group_topic(&group_on(&world, shard, 0))).len(), 1);
     }
     assert!(say_everywhere(&new, "new").first() > lost.last());
-    assert_eq!(code(World::new(2).restore(&backup)), Code::FailedPrecondition);
 }
 
 #[test]

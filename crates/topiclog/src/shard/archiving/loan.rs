@@ -31,7 +31,8 @@ pub(crate) fn borrow(sql: &impl Sql, parent: u32) -> Result<(), SqlError> {
         "UPDATE segment SET name = iif(instr(name, '/'), name, ? || name), due_ms = 0",
         &[format!("{parent}/").into()],
     )?;
-    sql.execute("UPDATE archive SET bytes = 0, failure = ''", &[])
+    // A restore may have emptied this shard, and the copy has replaced its list of segments to delete. So it searches again.
+    sql.execute("UPDATE archive SET bytes = 0, failure = '', is_restored = 1", &[])
 }
 
 impl<P: ObjectPlatform> Shard<P> {

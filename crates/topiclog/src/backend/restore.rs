@@ -1,0 +1,149 @@
+//! Orders the steps of a restore (docs/decisions/0030-backup-and-operator-commands.md). Start at `Backend::begin_restore`.
+//!
+//! The deployment takes the backup's shard count. A shard or Sequencer that this count does not need is *surplus*. It stops
+//! with the other objects, and starts empty. Otherwise it would serve old data to a Worker that remembers the old count.
+
+use conclave_grpc_web::Status;
+use conclave_sql::Schema;
+use serde_json::{Value, json};
+
+use super::{Backend, CallContext, operator::COMMAND_DEADLINE_MS};
+use crate::{
+    command::{Body, Command, HighWater, RestorePlan, Step},
+    deployment_record, files,
+    platform::{ObjectName, Platform},
+    sequencer, shard,
+};
+
+/// Each kind of object in a backup: its name in the manifest, one such object, and its schema. The Registry's schema is in
+/// another crate, so the transport checks it.
+const SCHEMAS: [(&str, ObjectName, Schema); 4] = [
+    ("shard", ObjectName::Shard(0), shard::SCHEMA),
+    ("sequencer", ObjectName::Sequencer, sequencer::SCHEMA),
+    (
+        "dispatcher",
+        ObjectName::Dispatcher,
+        conclave_push::dispatcher::SCHEMA,
+    ),
+    ("files", ObjectName::Files, files::program::SCHEMA),
+];
+
+/// The schema versions for a new backup's manifest. `registry` is the answer to [`Step::Keys`].
+pub(super) fn schema_versions(registry: &Value) -> Value {
+    let mut versions = Value::from_iter(SCHEMAS.map(|(kind, _, schema)| (kind, schema.current())));
+    versions["registry"] = registry["schemaVersion"].clone();
+    versions
+}
+
+impl<P: Platform> Backend<P> {
+    /// Checks that the backup fits this deployment, then stops every object.
+    pub(super) async fn begin_restore(&self, plan: &RestorePlan) -> Result<Body, Status> {
+        let mut objects = self
+            .routed_by(plan.shards)
+            .objects_to_restore(plan.keep_registry, plan.has_files);
+        self.check_fits(plan, &objects).await?;
+        let layout = self.layout().await?.without_reshard()?;
+        let restore = deployment_record::mint_router_instance(&self.platform);
+        let stop = |high_water| {
+            Command::Step(Step::RestoreStop {
+                restore: restore.clone(),
+                backup: plan.backup.clone(),
+                shards: plan.shards,
+                high_water,
+            })
+        };
+        let mut high_water = HighWater {
+            sequence_id: 0,
+            shard_count: layout.shard_count.max(plan.shards),
+        };
+        // The object that allocates ids stops first: without it, nothing is published and health is NOT_SERVING.
+        // The Sequencer is always asked, because it knows the count even if shard 0 has lost its data.
+        // Shard 0 stores the result before another shard stops, and the object that starts last keeps it until the end.
+        // So if this restore dies, the next one finds every stopped shard.
+        for object in [
+            ObjectName::sequencer(layout.shard_count),
+            ObjectName::Sequencer,
+            ObjectName::Shard(0),
+        ] {
+            let stopped = self
+                .command(object, &stop(high_water), COMMAND_DEADLINE_MS)
+                .await?;
+            high_water = HighWater::parse(&stopped)?;
+        }
+        objects.extend(surplus(plan.shards, high_water.shard_count));
+        self.command_all(&objects, &stop(high_water), COMMAND_DEADLINE_MS)
+            .await?;
+        Ok(json!({ "restore": restore, "backup": plan.backup, "shards": plan.shards, "hasFiles": plan.has_files }).into())
+    }
+
+    /// Checks the restored objects, empties the surplus ones, and starts all.
+    pub(super) async fn finish_restore(
+        &self,
+        restore: &str,
+        keep_registry: bool,
+        has_files: bool,
+    ) -> Result<Body, Status> {
+        let layout = self.layout().await?;
+        let backend = self.routed_by(layout.shard_count);
+        let objects = backend.objects_to_restore(keep_registry, has_files);
+        let surplus = surplus(layout.shard_count, layout.stopped_shard_count);
+        let check = Command::Step(Step::RestoreCheck {
+            restore: restore.to_owned(),
+        });
+        let start = Command::Step(Step::RestoreStart {
+            restore: restore.to_owned(),
+            others: Vec::from_iter(objects[1..].iter().chain(&surplus).map(ToString::to_string)),
+        });
+        for (group, step) in [
+            (&objects[..], &check),
+            (&surplus[..], &check),
+            (&objects[..1], &start),
+        ] {
+            self.command_all(group, step, COMMAND_DEADLINE_MS).await?;
+        }
+        backend
+            .ask_sequencer("instance", &CallContext::operator())
+            .await?;
+        self.refresh_access_list().await;
+        Ok(json!({ "routerInstance": *self.router_instance.borrow() }).into())
+    }
+
+    async fn check_fits(&self, plan: &RestorePlan, objects: &[ObjectName]) -> Result<(), Status> {
+        if plan.identifier != self.configuration.identifier {
+            return Err(Status::failed_precondition(format!(
+                "the backup needs CONCLAVE_IDENTIFIER = {:?}, but this deployment has {:?}",
+                plan.identifier, self.configuration.identifier
+            )));
+        }
+        for (kind, object, schema) in SCHEMAS {
+            if objects.contains(&object) {
+                plan.check_schema(kind, &schema)?;
+            }
+        }
+        if plan.keep_registry && self.registry_keys().await?["firstKey"].as_str() != plan.first_key.as_deref()
+        {
+            return Err(Status::failed_precondition(
+                "the Registry cannot be kept, because the backup comes from a Registry with another key",
+            ));
+        }
+        Ok(())
+    }
+
+    /// The objects that get pages. The first one acts as the Sequencer.
+    fn objects_to_restore(&self, keep_registry: bool, has_files: bool) -> Vec<ObjectName> {
+        let mut objects = self.objects();
+        objects.retain(|object| *object != ObjectName::Registry || !keep_registry);
+        // The backup decides, not the settings: the operator may turn files on afterwards.
+        objects.retain(|object| *object != ObjectName::Files);
+        objects.extend(has_files.then_some(ObjectName::Files));
+        objects
+    }
+}
+
+/// The stopped objects that a backup of `shard_count` shards has no pages for.
+fn surplus(shard_count: u32, stopped_shard_count: u32) -> Vec<ObjectName> {
+    let stopped = (0..stopped_shard_count)
+        .map(ObjectName::Shard)
+        .chain([ObjectName::Sequencer]);
+    stopped.filter(|object| object.is_surplus(shard_count)).collect()
+}
