@@ -6,29 +6,32 @@ use prost::Message as _;
 use crate::answer::decode_message;
 
 /// The type of the status detail that carries the size.
-const DETAIL: &str = "type.googleapis.com/google.protobuf.UInt64Value";
+const DETAIL: &str = "type.googleapis.com/conclave.internal.v1.Oversize";
 
 /// A shard has loaded nothing, because the bodies exceed the `max_bytes` of the request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
 pub(crate) struct Oversize {
     /// The total size of the bodies, including archived ones.
+    #[prost(uint64, tag = "1")]
     pub(crate) bytes: u64,
+    /// How many envelopes the page has. 0 for a read without a limit.
+    #[prost(uint64, tag = "2")]
+    pub(crate) count: u64,
 }
 
 impl Oversize {
     /// Separates this refusal from the other errors of a call to a shard.
     pub(crate) fn catch<T>(result: Result<T, Status>) -> Result<Result<T, Self>, Status> {
-        result.map(Ok).or_else(|status| {
-            let bytes = decode_message(status.detail(DETAIL).ok_or(status)?)?;
-            Ok(Err(Self { bytes }))
-        })
+        result
+            .map(Ok)
+            .or_else(|status| decode_message(status.detail(DETAIL).ok_or(status)?).map(Err))
     }
 }
 
 impl From<Oversize> for Status {
-    fn from(Oversize { bytes }: Oversize) -> Self {
-        Status::out_of_range(format!("the read needs {bytes} bytes"))
-            .with_detail(DETAIL, bytes.encode_to_vec())
+    fn from(oversize: Oversize) -> Self {
+        Status::out_of_range(format!("the read needs {} bytes", oversize.bytes))
+            .with_detail(DETAIL, oversize.encode_to_vec())
     }
 }
 

@@ -45,15 +45,24 @@ impl<P: Platform> Backend<P> {
                     .await
             };
             let mut pages = self
-                .read_within_memory(&shards, Answers::Forwarded, read, Passed::length, context)
+                .read_within_memory(
+                    &shards,
+                    Answers::Forwarded,
+                    read,
+                    Passed::length,
+                    |_| plan.limit,
+                    context,
+                )
                 .await?;
             return Ok(pages.remove(0));
         }
-        let read = async |shard: u32, bytes: u64, pages: &[PageResponse]| -> Result<PageResponse, Status> {
+        let missing = |pages: &[PageResponse]| {
             let count: usize = pages.iter().map(|page| page.envelopes.len()).sum();
-            let room = plan
-                .limit
-                .saturating_sub(u32::try_from(count).unwrap_or(u32::MAX));
+            plan.limit
+                .saturating_sub(u32::try_from(count).unwrap_or(u32::MAX))
+        };
+        let read = async |shard: u32, bytes: u64, pages: &[PageResponse]| -> Result<PageResponse, Status> {
+            let room = missing(pages);
             if room == 0 {
                 // This shard has refused before, so it has envelopes.
                 return Ok(empty_page(true));
@@ -65,7 +74,14 @@ impl<P: Platform> Backend<P> {
             )
         };
         let pages = self
-            .read_within_memory(&shards, Answers::Merged, read, PageResponse::encoded_len, context)
+            .read_within_memory(
+                &shards,
+                Answers::Merged,
+                read,
+                PageResponse::encoded_len,
+                missing,
+                context,
+            )
             .await?;
         Ok(passed(&merge(pages, plan.limit)))
     }
@@ -103,7 +119,7 @@ impl<P: Platform> Backend<P> {
             .await
         };
         let parts = self
-            .read_within_memory(&shards, Answers::Merged, read, Bytes::len, context)
+            .read_within_memory(&shards, Answers::Merged, read, Bytes::len, |_| u32::MAX, context)
             .await?;
         // Concatenating protobuf messages merges their repeated fields, so no decoding is needed.
         Ok(parts.concat())

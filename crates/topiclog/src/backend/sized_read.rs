@@ -38,9 +38,22 @@ impl Answers {
     }
 }
 
+/// Returns each shard that has refused, with the bytes that it may load next. A shard gets none if those before it have
+/// all `missing` envelopes.
+fn allot(sizes: &[(u32, Oversize)], mut missing: u64) -> Vec<(u32, u64)> {
+    let mut allotted = Vec::new();
+    for (shard, size) in sizes {
+        let bytes = if missing > 0 { size.bytes } else { 0 };
+        allotted.push((*shard, bytes + bytes / HEADROOM_PART));
+        missing = missing.saturating_sub(size.count);
+    }
+    allotted
+}
+
 impl<P: Platform> Backend<P> {
     /// Returns one answer of each of `shards`, in any order. `read` gets a shard, the bytes of bodies that it may load,
     /// and the answers so far. It runs at most three times for a shard. `length` gives an answer's size in bytes.
+    /// `missing` gives the number of envelopes that the response can take after some answers.
     ///
     /// # Errors
     /// OUT_OF_RANGE if a shard needs more than the others leave of `max_response_bytes`. RESOURCE_EXHAUSTED if the
@@ -51,6 +64,7 @@ impl<P: Platform> Backend<P> {
         answers: Answers,
         read: impl AsyncFn(u32, u64, &[T]) -> Result<T, Status>,
         length: fn(&T) -> usize,
+        missing: impl Fn(&[T]) -> u32,
         context: &CallContext,
     ) -> Result<Vec<T>, Status> {
         let max_bytes = self.configuration.limits.max_response_bytes;
@@ -64,18 +78,18 @@ impl<P: Platform> Backend<P> {
         let outcomes = try_join_all(shards.iter().map(|shard| ask(*shard))).await?;
 
         let mut kept = Vec::new();
-        // Each shard that has refused, with the bytes that it may load next.
-        let mut refused = Vec::new();
+        let mut sizes = Vec::new();
         for (shard, outcome) in shards.iter().zip(outcomes) {
             match outcome {
                 Ok(answer) => kept.push(answer),
                 // One of several shards may need less next time, because the others have filled a part of the page.
-                Err(Oversize { bytes }) if bytes > max_bytes && shards.len() == 1 => {
+                Err(Oversize { bytes, .. }) if bytes > max_bytes && shards.len() == 1 => {
                     return Err(too_long(max_bytes));
                 }
-                Err(Oversize { bytes }) => refused.push((*shard, bytes + bytes / HEADROOM_PART)),
+                Err(size) => sizes.push((*shard, size)),
             }
         }
+        let mut refused = allot(&sizes, missing(&kept).into());
         while !refused.is_empty() {
             let mut kept_bytes = kept.iter().map(length).sum::<usize>() as u64;
             let wanted_bytes = kept_bytes + refused.iter().map(|(_, bytes)| bytes).sum::<u64>();

@@ -166,8 +166,9 @@ pub(super) fn whole_page(
     {
         last.bytes = measure(sql, &last.list, last.count, u64::MAX)?.unsigned(2)?;
     }
+    let count = page.parts.iter().map(|part| part.count).sum();
     match page.bytes() {
-        bytes if bytes > bounds.max_bytes => Ok(Err(Oversize { bytes })),
+        bytes if bytes > bounds.max_bytes => Ok(Err(Oversize { bytes, count })),
         _ => page.load(sql).map(Ok),
     }
 }
@@ -281,7 +282,7 @@ pub(super) fn newest(
             bytes += rows.first().map_or(Ok(0), |row| row.unsigned(0))?;
         }
         if bytes > max_bytes {
-            return Ok(Err(Oversize { bytes }));
+            return Ok(Err(Oversize { bytes, count: 0 }));
         }
     }
     let mut results = Vec::new();

@@ -170,8 +170,8 @@ fn a_whole_page_is_refused_with_the_exact_size_of_its_bodies() {
         page.map(|page| (page.envelopes.len(), page.has_more))
     };
     assert_eq!(read(5, 5), Ok((5, true)));
-    assert_eq!(read(5, 4), Err(Oversize { bytes: 5 }));
-    assert_eq!(read(99, 0), Err(Oversize { bytes: 10 }));
+    assert_eq!(read(5, 4), Err(Oversize { bytes: 5, count: 5 }));
+    assert_eq!(read(99, 0), Err(Oversize { bytes: 10, count: 10 }));
 }
 
 // API-240
@@ -215,7 +215,10 @@ fn a_list_of_topics_longer_than_one_statement_takes_reads_as_one() {
     );
     assert_eq!(
         newest(&database, &topics, true, 19_999),
-        Ok(Err(Oversize { bytes: 20_000 }))
+        Ok(Err(Oversize {
+            bytes: 20_000,
+            count: 0
+        }))
     );
 }
 

@@ -122,3 +122,20 @@ fn a_page_that_grows_after_its_refusal_is_complete() {
     let page = page.take().expect("an answer").expect("a page");
     assert_eq!((page.envelopes.len(), world.calls(SHARD, "page")), (3, 3));
 }
+
+// API-240
+#[test]
+fn a_page_needs_no_memory_for_the_shards_beyond_its_limit() {
+    let world = World::new(8);
+    let topics = Vec::from_iter((0..8).map(|shard| fill(&world, shard, 0..2, 25_000)));
+    let backend = world.client();
+    let mut held = backend.memory(&by("alice"));
+    held.resize(held.room() - 300_000);
+    let page = world.start(call::<Query>(&backend, &page_of(&topics, 3), by("alice")));
+    world.advance_ms(6_000);
+    let page = page.take().expect("an answer").expect("a page");
+    let has_more = page
+        .continuation
+        .is_some_and(|continuation| continuation.has_more);
+    assert_eq!((page.envelopes.len(), has_more), (3, true));
+}

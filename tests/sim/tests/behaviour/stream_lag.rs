@@ -113,3 +113,24 @@ fn a_stream_that_gets_no_memory_for_five_seconds_ends() {
     let failure = stream.frames(&world).1.and_then(Result::err).expect("a failure");
     assert_eq!(category(&failure), "memory");
 }
+
+// API-281
+#[test]
+fn a_stalled_stream_that_lags_on_a_quiet_topic_reads_nothing_and_ends_within_three_minutes() {
+    let world = small_world();
+    let backend = world.client();
+    let mut stream = subscribe(&world, &backend, "eve", &group(0));
+    let mut held = backend.memory(&by("eve"));
+    held.resize(held.room() - 250_000);
+    publish_burst(&world, 0);
+    world.settle();
+    // The network takes the only frame, so the queue is empty.
+    assert!(matches!(poll_once(&mut stream.stream), Some(Some(Ok(_)))));
+    let loaded = world.loaded_bytes();
+    world.advance_ms(10_000);
+    assert_eq!((world.open_streams(0), world.loaded_bytes()), (1, loaded));
+    world.advance_ms(170_000);
+    assert_eq!(world.open_streams(0), 0);
+    let failure = stream.frames(&world).1.and_then(Result::err).expect("a failure");
+    assert!(failure.message.contains("does not read"), "{failure}");
+}
