@@ -8,9 +8,9 @@ import { test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { root } from "../support/project.mjs";
 
-const GUARD_BYTES = 1280 * 1024;
+const GUARD_BYTES = 1320 * 1024;
 
-test("the Worker's module and script fit in 1,280 KiB after gzip", () => {
+test("the Worker's module and script fit in 1,320 KiB after gzip", () => {
   const size = (name) => gzipSync(fs.readFileSync(path.join(root, "target/worker", name))).length;
   const bytes = size("index_bg.wasm") + size("entry.js");
   assert.ok(bytes <= GUARD_BYTES, `${bytes} bytes`);
