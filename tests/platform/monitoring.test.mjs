@@ -106,6 +106,17 @@ describe("the monitoring files", () => {
     }
   });
 
+  // OPS-017
+  test("one cached report of a short pause or a restart raises no alert", () => {
+    const [, cachedMinutes] = /REPORTS_LIFETIME_MS: u64 = (\d+) \* 60 \* 1_000;/.exec(
+      read("../../../edge/src/metrics.rs"),
+    );
+    for (const metric of ["conclave_shard_paused", "conclave_shard_up"]) {
+      const [, minutes] = new RegExp(`expr: ${metric} .*\n +for: (\\d+)m`).exec(read("alerts.yml"));
+      assert.ok(Number(minutes) > Number(cachedMinutes), metric);
+    }
+  });
+
   // OPS-016, OPS-017
   test("every panel of the dashboard uses exposed metrics and labels", () => {
     const targets = JSON.parse(read("dashboard.json")).panels.flatMap((panel) => panel.targets);

@@ -19,7 +19,7 @@ groups:
         annotations: { summary: "Shard {{ $labels.shard }} does not answer." }
       - alert: ConclavePublishesPaused
         expr: conclave_shard_paused == 1
-        for: 2m
+        for: 7m # A Worker repeats a shard's report for five minutes, even if the pause took a second.
         labels: { severity: critical }
         annotations: { summary: "A reshard has paused the publishes of shard {{ $labels.shard }}." }
       - alert: ConclaveShardHalfFull
