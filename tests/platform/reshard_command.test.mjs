@@ -59,6 +59,20 @@ test("Ctrl-C gives up, although npx sends the signal a second time", async (cont
   assert.equal(onAbort.mock.callCount(), 1);
 });
 
+test("Ctrl-C is answered at once and only once, while the running step still takes seconds", async (context) => {
+  const printed = context.mock.method(console, "error", () => {}).mock;
+  let answers;
+  const interrupted = run(() => {
+    printed.resetCalls();
+    pressCtrlC();
+    pressCtrlC();
+    answers = printed.calls.map((call) => call.arguments[0]);
+    return copied(0);
+  });
+  await assert.rejects(interrupted, /interrupted/);
+  assert.deepEqual(answers, ["Stopping after the present step."]);
+});
+
 for (const [what, happen] of Object.entries({
   SIGHUP: () => assert.ok(process.emit("SIGHUP"), "the signal would end the process"),
   "a failed write to the terminal": () => process.stderr.emit("error", new Error("write EIO")),
@@ -96,6 +110,7 @@ test("it shows each stage and the time left, and does not count the copy as a pa
     copied(250),
     copied(500),
     { stage: "catching-up", changes: 3_000 },
+    { stage: "catching-up", changes: 0 },
     { stage: "pruning", deleted: 1_200, pausedMs: 700 },
     { stage: "done" },
   ]);
@@ -103,6 +118,7 @@ test("it shows each stage and the time left, and does not count the copy as a pa
     "Copied 25 %",
     "Copied 50 %; about 20 s left",
     "Catching up; about 3,000 changed rows left",
+    "Copying the last changes, which ends with a pause",
     "The new shards serve. The old ones have deleted 1,200 copied envelopes",
     "Done",
   ]);
@@ -152,10 +168,12 @@ test("each request says whether a long pause is accepted, and a repeat names its
   );
 });
 
-test("a run that only finishes the deletion reports no pause", async () => {
+test("a run that only finishes the deletion says that it continues, and reports no pause", async (context) => {
+  const printed = context.mock.method(console, "error", () => {}).mock;
   const found = { shards: 2, objects: [{ name: "shard-0", bytes: 1_000, reshardTo: 2 }] };
   const call = async (command) => (command === "status" ? found : { stage: "done" });
   const { json, text } = await reshard({ deployment: { call }, argument: "2" });
+  assert.equal(printed.calls[0]?.arguments[0], "Continuing the reshard to 2 shards.");
   assert.equal(json.pausedMs, 0);
   assert.doesNotMatch(text, /paused/);
 });
@@ -164,6 +182,12 @@ test("another count than that of the unfinished reshard gets one piece of advice
   const found = { shards: 4, objects: [{ name: "shard-0", bytes: 1_000, reshardTo: 4 }] };
   const call = async (command) => (command === "status" ? found : assert.fail(command));
   await assert.rejects(reshard({ deployment: { call }, argument: "16" }), /run `reshard 4` first$/);
+});
+
+test("during the copy, another count also gets the advice to give up", async () => {
+  const found = { shards: 1, objects: [{ name: "shard-0", bytes: 1_000, reshardTo: 64 }] };
+  const call = async (command) => (command === "status" ? found : assert.fail(command));
+  await assert.rejects(reshard({ deployment: { call }, argument: "4" }), /run `reshard 64` or `abort-reshard` first$/);
 });
 
 test("the shortest estimate is that of the largest shard, and the longest that of all together", async (context) => {

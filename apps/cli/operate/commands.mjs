@@ -176,8 +176,8 @@ that is not on this machine lacks CONCLAVE_REGISTRY_KEY.`,
     argument: "PLACE",
     options: ["keep-registry"],
     summary: "Replace the backend's data with a backup, and check your agent",
-    details: `${PLACE}\n\nThe deployment needs the backup's identifier, shard count and Registry seed. It serves no data until the
-restore finishes. If the restore is interrupted, run it again.
+    details: `${PLACE}\n\nThe deployment needs the backup's identifier and Registry seed, and gets the backup's number of shards.
+It serves no data until the restore finishes. If the restore is interrupted, run it again.
 
 Exits with 3 if your agent does not work. An agent that has lost its key needs a successor,
 and the command then prints the steps.`,

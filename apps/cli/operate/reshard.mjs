@@ -28,8 +28,10 @@ export async function reshard(/** @type {Context} */ { deployment, argument, acc
   const sizes = before.objects.filter(({ name }) => name.startsWith("shard-")).map(({ bytes }) => bytes ?? 0);
   const bytes = sizes.reduce((sum, one) => sum + one, 0);
   const unfinished = firstShard(before)?.reshardTo;
-  if (unfinished !== undefined && unfinished !== shards)
-    throw new Failure(`a reshard to ${unfinished} shards has not finished; run \`reshard ${unfinished}\` first`);
+  if (unfinished !== undefined && unfinished !== shards) {
+    const remedy = `\`reshard ${unfinished}\`${stageOf(before) === "switched" ? "" : " or `abort-reshard`"}`;
+    throw new Failure(`a reshard to ${unfinished} shards has not finished; run ${remedy} first`);
+  }
   if (unfinished === undefined) {
     if (shards === before.shards)
       return { json: { shards, pausedMs: 0 }, text: `The deployment has ${shards} shard(s) already.` };
@@ -45,9 +47,11 @@ export async function reshard(/** @type {Context} */ { deployment, argument, acc
       "On Cloudflare, the new shards will stay near you, unless the deployment has CONCLAVE_LOCATION_HINT.",
     );
     await confirm(
-      `This takes ${deployment.url} from ${before.shards} to ${shards} shards, for ever.`,
+      `This takes ${deployment.url} from ${before.shards} to ${shards} shards. Only a restore can undo that.`,
       before.identifier,
     );
+  } else {
+    console.error(`Continuing the reshard to ${shards} shards.`);
   }
   const run = new ReshardProgress(bytes);
   await withInterrupt(async (signal) => {
@@ -75,6 +79,11 @@ const ignore = () => {};
 async function withInterrupt(work) {
   const controller = new AbortController();
   const interrupt = () => controller.abort();
+  // A step can take seconds. An operator who sees no answer would kill the command, and leave the copy behind.
+  controller.signal.addEventListener("abort", () => {
+    endProgress();
+    console.error("Stopping after the present step.");
+  });
   // One Ctrl-C can arrive twice: from the terminal, and from npx.
   process.on("SIGINT", interrupt).on("SIGHUP", ignore);
   // Expected: a write to a closed terminal fails. One listener stays, for the writes after `work`.
@@ -152,7 +161,7 @@ export function growthWarnings(/** @type {Status} */ found) {
     const warnings = {
       copying: `a reshard is copying, so no backup can begin; if its command has ended, ${remedy}`,
       paused: "a reshard has paused publishes; the deployment ends the pause by itself",
-      switched: "a reshard has not finished; the deployment finishes it by itself",
+      switched: "a reshard is cleaning up the old shards, so no backup can begin; the deployment finishes it by itself",
       "giving-up":
         "giving up a reshard has not finished, so publishes may still be paused; the deployment keeps trying",
     };

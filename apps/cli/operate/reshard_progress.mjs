@@ -47,6 +47,8 @@ export class ReshardProgress {
       case "copying":
         return this.#describeCopy(answer.bytes, atMs);
       case "catching-up":
+        // A short pause begins and ends within the next call, so this line is on the screen meanwhile.
+        if (answer.changes === 0) return "Copying the last changes, which ends with a pause";
         return `Catching up; about ${answer.changes.toLocaleString("en")} changed rows left`;
       case "paused":
         return `Publishes are paused; about ${answer.changes.toLocaleString("en")} changed rows left`;
