@@ -133,6 +133,7 @@ impl Session {
         }
         let is_next = !registration.is_behind() && link.previous <= registration.delivered;
         let is_due = registration.is_live && is_next;
+        let was_up_to_date = registration.is_live && !registration.is_behind();
         // A lack of memory must not use up the bucket for skipped envelopes, because that ends streams.
         let is_paid = (is_due || self.memory.lag.is_lagging()) && self.charges.pay_live(bytes);
         if is_due && is_paid && self.admit(bytes, now_ns) {
@@ -140,6 +141,9 @@ impl Session {
             self.registrations.deliver(id, sequence_id);
         } else {
             self.registrations.want(id, sequence_id);
+            if was_up_to_date {
+                self.memory.lag.fell_behind();
+            }
         }
         self.check_lag(bytes)?;
         Ok(is_paid)

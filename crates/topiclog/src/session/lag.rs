@@ -3,6 +3,7 @@
 //! A burst fills the queues of all streams on a topic before any client can read, so at that moment a stalled stream
 //! looks like one that is read. So a stream without room *lags*: it skips the envelopes, and reads them later as history.
 //! It ends only if its client takes nothing while a full queue's bytes arrive, or if no room comes free.
+//! A stream that leaves live delivery for another reason has the same limit on its unread bytes.
 
 use conclave_grpc_web::Status;
 
@@ -15,7 +16,7 @@ const EVICTION_INTERVAL_MS: u32 = 1_000;
 /// How long a stream waits for room, in milliseconds. A call waits as long.
 const WAIT_MS_MAX: u32 = 5_000;
 
-/// How far one stream is behind for lack of memory.
+/// How far one stream has fallen behind.
 #[derive(Debug, Default)]
 pub(super) struct Lag {
     phase: Phase,
@@ -28,6 +29,8 @@ enum Phase {
     /// Everything has found room, or has been read since.
     #[default]
     CaughtUp,
+    /// A topic has left live delivery for another reason than memory, such as a rate limit. Reads reserve nothing.
+    Skipping,
     /// `bytes` is the most that found no room. Each read first reserves as much, so that its page is not read in vain.
     Reading { bytes: usize },
     /// That reservation has failed.
@@ -42,15 +45,22 @@ impl Lag {
     /// What the next read must reserve, if the stream lags.
     pub(super) fn reservation_bytes(&self) -> Option<usize> {
         match self.phase {
-            Phase::CaughtUp => None,
+            Phase::CaughtUp | Phase::Skipping => None,
             Phase::Reading { bytes } | Phase::Waiting { bytes, .. } => Some(bytes),
+        }
+    }
+
+    /// Records that a topic which was up to date has skipped an envelope.
+    pub(super) fn fell_behind(&mut self) {
+        if matches!(self.phase, Phase::CaughtUp) {
+            self.phase = Phase::Skipping;
         }
     }
 
     /// Records that an envelope or a page of `refused_bytes` found no room.
     pub(super) fn refused(&mut self, refused_bytes: usize) {
         match &mut self.phase {
-            Phase::CaughtUp => self.phase = Phase::Reading { bytes: refused_bytes },
+            Phase::CaughtUp | Phase::Skipping => self.phase = Phase::Reading { bytes: refused_bytes },
             Phase::Reading { bytes } | Phase::Waiting { bytes, .. } => *bytes = refused_bytes.max(*bytes),
         }
     }
@@ -100,8 +110,8 @@ impl Lag {
         self.unread_bytes = self.unread_bytes.saturating_add(bytes);
     }
 
-    /// Whether a queue of `queue_bytes_max` would have overflowed by now, if there had been memory for it.
+    /// Whether a queue of `queue_bytes_max` would have overflowed by now, if nothing had been skipped.
     pub(super) fn is_too_far_behind(&self, queue_bytes_max: usize) -> bool {
-        self.is_lagging() && self.unread_bytes > queue_bytes_max
+        !matches!(self.phase, Phase::CaughtUp) && self.unread_bytes > queue_bytes_max
     }
 }

@@ -134,3 +134,29 @@ fn a_stalled_stream_that_lags_on_a_quiet_topic_reads_nothing_and_ends_within_thr
     let failure = stream.frames(&world).1.and_then(Result::err).expect("a failure");
     assert!(failure.message.contains("does not read"), "{failure}");
 }
+
+// API-254, API-281
+#[test]
+fn stalled_streams_that_the_live_limit_has_left_behind_end_before_their_charges_end_the_one_that_is_read() {
+    let world = small_world();
+    let backend = world.client();
+    let [mut reading, _stalled @ ..] = [(); 4].map(|()| subscribe(&world, &backend, "office", &group(0)));
+    let (mut sent, mut received) = (Vec::new(), Vec::new());
+    for number in 0..6 {
+        sent.extend(publish_burst(&world, number));
+        received.extend(read(&world, &mut reading));
+    }
+    assert_eq!((received, world.open_streams(0)), (sent, 1));
+}
+
+// API-254
+#[test]
+fn a_flood_does_not_end_a_slow_stream_that_began_behind() {
+    let world = small_world();
+    let mut sent = [0, 1].map(|number| publish_burst(&world, number)).concat();
+    let mut slow = subscribe(&world, &world.client(), "alice", &group(1));
+    slow.update(2, vec![query_of(&group_topic(&group(0)), 0)], &[]);
+    world.settle();
+    sent.extend((2..6).flat_map(|number| publish_burst(&world, number)));
+    assert_eq!(read(&world, &mut slow), sent);
+}
