@@ -28,7 +28,7 @@ impl<P: Platform> Backend<P> {
                 ..
             }) if id.is_some() => {
                 return Err(Status::aborted(
-                    "the reshard was given up, by `abort-reshard`, because an object failed in the pause, or because this command was silent for an hour",
+                    "the reshard was given up: somebody ran `abort-reshard`, or an object failed in the pause, or this command was silent for an hour",
                 ));
             }
             None => (self.begin(layout.shard_count, count).await?, Stage::Joined),

@@ -160,7 +160,7 @@ impl<P: ObjectPlatform> Host<P> {
         match self.page_source()? == self.job()?.source {
             true => Ok(()),
             false => Err(Status::aborted(
-                "the deployment was upgraded or restored during the reshard; run `abort-reshard`, and begin again",
+                "the deployment was upgraded or restored during the reshard, or a shard failed to start; run `abort-reshard`, and begin again",
             )),
         }
     }

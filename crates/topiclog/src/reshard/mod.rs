@@ -216,7 +216,7 @@ pub(crate) fn unfinished(plan: &Plan, stage: &Stage) -> Status {
             format!("a reshard to {to} shards has not finished; the deployment finishes it by itself")
         }
         _ => format!(
-            "a reshard to {to} shards has not finished; if it was interrupted, run `reshard {to}` again"
+            "a reshard to {to} shards has not finished; if it was interrupted, run `reshard {to}` again, or `abort-reshard` to give it up"
         ),
     })
 }
