@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     command::HighWater,
     reshard::{self, Plan, Reshard, Stage},
+    shard::Access,
 };
 
 /// Not part of any schema, because a restore replaces those tables and this table must outlive it.
@@ -117,6 +118,17 @@ impl Job {
     /// Whether the program may serve only reads.
     pub(super) fn is_frozen(&self) -> bool {
         self.reshard().is_some_and(|reshard| reshard.stage.is_frozen())
+    }
+
+    /// What a shard may do during this job.
+    pub(super) fn access(&self) -> Access {
+        if self.is_frozen() {
+            Access::Frozen
+        } else if self.is_copied() {
+            Access::Copied
+        } else {
+            Access::Full
+        }
     }
 
     /// No other job may replace a reshard, because its objects could then never finish it.

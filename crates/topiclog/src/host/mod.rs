@@ -42,7 +42,7 @@ use crate::{
     moved,
     platform::{ObjectName, ObjectPlatform, SocketId},
     reshard::Stage,
-    shard::{Access, refuse_message},
+    shard::refuse_message,
     status::from_sql_error,
     storage,
 };
@@ -348,11 +348,7 @@ impl<P: ObjectPlatform> Host<P> {
 
     fn open_program(&self) -> Result<Running<P>, Status> {
         let (gate, configuration) = (Gate::new(self.platform.clone()), Rc::clone(&self.configuration));
-        let access = match self.job()? {
-            job if job.is_frozen() => Access::Frozen,
-            job if job.is_copied() => Access::Copied,
-            _ => Access::Full,
-        };
+        let access = self.job()?.access();
         let program = match self.name {
             ObjectName::Shard(index) => {
                 Program::Shard(Shard::open(gate.clone(), index, configuration, access)?)
@@ -403,7 +399,7 @@ impl<P: ObjectPlatform> Host<P> {
         if let Some(running) = &*self.running.borrow()
             && let Program::Shard(shard) = &running.program
         {
-            shard.set_copied(job.is_copied());
+            shard.set_access(job.access());
         }
         self.job.replace(Some(job));
         Ok(())

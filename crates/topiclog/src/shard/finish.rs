@@ -49,16 +49,22 @@ impl<P: ObjectPlatform> Shard<P> {
         Ok(())
     }
 
-    /// Resends all unfinished decisions. Does nothing if a resend is already running.
-    pub(super) async fn apply_decisions(self: &Rc<Self>) {
+    /// Sends all unfinished decisions at once, as their publishes ran, because clients wait for each. Fails if any is left.
+    pub(super) async fn apply_decisions(self: &Rc<Self>) -> Result<(), Status> {
+        let decisions = self.coordinator.decisions.borrow().clone();
+        let calls = decisions
+            .iter()
+            .map(|(transaction, decision)| self.apply_everywhere(*transaction, decision));
+        join_all(calls).await.into_iter().collect()
+    }
+
+    /// Retries the unfinished decisions, unless a retry is running. One that fails sets the alarm again.
+    pub(super) async fn retry_decisions(self: &Rc<Self>) {
         if self.coordinator.is_applying.replace(true) {
             return;
         }
         let applying = Running(&self.coordinator.is_applying);
-        let decisions = self.coordinator.decisions.borrow().clone();
-        for (transaction, decision) in decisions {
-            let _ = self.apply_everywhere(transaction, &decision).await;
-        }
+        let _ = self.apply_decisions().await;
         drop(applying);
     }
 

@@ -3,7 +3,6 @@
 use std::rc::Rc;
 
 use conclave_grpc_web::Status;
-use futures_util::future::join_all;
 
 use super::Shard;
 use crate::platform::ObjectPlatform;
@@ -46,12 +45,12 @@ impl Access {
 }
 
 impl<P: ObjectPlatform> Shard<P> {
-    /// Lets expiry and compaction rest for a copy, or resumes them. No client notices either. A frozen run stays frozen.
-    pub(crate) fn set_copied(&self, is_copied: bool) {
-        match (self.access.get(), is_copied) {
-            (Access::Full, true) => self.access.set(Access::Copied),
-            (Access::Copied, false) => {
-                self.access.set(Access::Full);
+    /// Lets expiry and compaction rest for a copy, or resumes them. No client notices either. Only a restart begins or ends a freeze.
+    pub(crate) fn set_access(&self, access: Access) {
+        match (self.access.get(), access) {
+            (Access::Full, Access::Copied) => self.access.set(access),
+            (Access::Copied, Access::Full) => {
+                self.access.set(access);
                 self.arm_retention();
                 self.arm_archiving();
             }
@@ -67,14 +66,7 @@ impl<P: ObjectPlatform> Shard<P> {
     /// Applies this shard's decisions everywhere. It was opened frozen, so it decides no more.
     pub(crate) async fn drain(self: Rc<Self>) -> Result<(), Status> {
         self.deployment_record.ensure().await?;
-        let decisions = self.coordinator.decisions.borrow().clone();
-        // All at once, as they ran before the freeze, because every client waits meanwhile.
-        let calls = decisions
-            .iter()
-            .map(|(transaction, decision)| self.apply_everywhere(*transaction, decision));
-        for applied in join_all(calls).await {
-            applied?;
-        }
+        self.apply_decisions().await?;
         self.flush_finished()
     }
 }

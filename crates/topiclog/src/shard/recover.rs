@@ -114,7 +114,7 @@ impl<P: ObjectPlatform> Shard<P> {
         }
         self.hand_over_soon();
         self.sweep_expired();
-        self.apply_decisions().await;
+        self.retry_decisions().await;
         self.ask_outcomes().await;
         // On failure, the next alarm or commit retries.
         let _ = self.flush_finished();

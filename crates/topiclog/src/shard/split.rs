@@ -81,11 +81,8 @@ pub(crate) fn split(
     let routing = Routing::initial(plan.to);
     for rows in &page.rows {
         let known = DESTINATIONS.iter().find(|(table, _)| *table == rows.table);
-        let shards = match known
-            .ok_or_else(|| unexpected("a table without a destination"))?
-            .1
-        {
-            Destination::Parent => continue,
+        let shards = match known.map_or(Destination::Parent, |(_, destination)| *destination) {
+            Destination::Parent => return Err(unexpected("a table that no child gets")),
             Destination::AllChildren => None,
             Destination::ByKey(name) => Some(shards_by_blob(rows, name, &|key| Ok(routing.shard_of(key)))?),
             Destination::ByEvent => Some(shards_by_blob(rows, "event", &|event| {
