@@ -57,7 +57,7 @@ impl<P: ObjectPlatform> Host<P> {
             (Step::Switch { mark }, Some(Stage::Joined)) if self.name == ObjectName::Sequencer => {
                 self.switch(plan, data, mark)?;
             }
-            (Step::Prune, Some(Stage::Switched)) => self.prune(plan, prune::Cursor::default(), 0)?,
+            (Step::Prune, Some(Stage::Switched)) => self.begin_pruning(plan)?,
             (Step::Prune, Some(Stage::Pruning { cursor, deleted })) => self.prune(plan, cursor, deleted)?,
             (Step::Revoke, Some(Stage::Revoked)) => {}
             (Step::Revoke, Some(stage)) if !stage.is_switched() => {
@@ -174,6 +174,12 @@ impl<P: ObjectPlatform> Host<P> {
         })?;
         self.restart();
         Ok(())
+    }
+
+    /// Deletes nothing yet. Shard 0 takes this step as part of the switch, and gets no rest after it.
+    fn begin_pruning(&self, plan: &Plan) -> Result<(), Status> {
+        let cursor = prune::Cursor::default();
+        self.enter(plan, Stage::Pruning { cursor, deleted: 0 }, &|| Ok(()))
     }
 
     fn prune(&self, plan: &Plan, cursor: prune::Cursor, deleted: u64) -> Result<(), Status> {

@@ -12,8 +12,8 @@ use super::{
 };
 use crate::{archive::catalog::integers, routing::Routing};
 
-/// The rows that one step looks at.
-const STEP_ROWS: u32 = 2_000;
+/// The rows that one step looks at. In a large shard each changes two pages of indexes, and publishes wait while those are written.
+const STEP_ROWS: u32 = 1_000;
 /// A step ends with the envelope that makes its bodies reach this size, in bytes.
 const STEP_BYTES: u64 = 4 << 20;
 
