@@ -41,7 +41,7 @@ pub enum Category {
 pub enum Flow {
     /// The requests of Publish.
     Published,
-    /// Queries, and the stored envelopes that a stream reads.
+    /// Queries, the stored envelopes that a stream reads, and new ones that it delivers beyond the limit of `Live`.
     Read,
     /// New envelopes that a stream delivers at once.
     Live,

@@ -11,6 +11,7 @@
 //! (API-261).
 
 use conclave_grpc_web::Status;
+use conclave_limits::Flow;
 use conclave_proto::conclave::internal::v1::{
     StoredEnvelope, TopicPosition,
     from_shard::{Link, Page, Push, Run},
@@ -103,6 +104,7 @@ impl Session {
             ));
         }
         self.registrations.end_turn(id);
+        self.unmute_if_caught_up(id);
         Ok(())
     }
 
@@ -118,7 +120,7 @@ impl Session {
         self.charges.pay_skipped(skipped_bytes)
     }
 
-    /// Returns whether the envelope was paid as a live delivery.
+    /// Returns whether the envelope was paid. Otherwise it counts as skipped.
     fn take_link(&mut self, link: Link, bytes: usize, now_ns: u64) -> Result<bool, Status> {
         let stored = link.stored.unwrap_or_default();
         let Some(id) = self.registrations.find(topic_of(&stored)) else {
@@ -133,16 +135,18 @@ impl Session {
         }
         let is_next = !registration.is_behind() && link.previous <= registration.delivered;
         let is_due = registration.is_live && is_next;
-        let was_up_to_date = registration.is_live && !registration.is_behind();
-        // A lack of memory must not use up the bucket for skipped envelopes, because that ends streams.
-        let is_paid = (is_due || self.memory.lag.is_lagging()) && self.charges.pay_live(bytes);
+        let is_paid = match is_due {
+            true => self.charges.pay_delivery(bytes),
+            // A lack of memory must not use up the bucket for skipped envelopes, because that ends streams.
+            false => self.memory.lag.is_lagging() && self.charges.try_pay(Flow::Live, bytes),
+        };
         if is_due && is_paid && self.admit(bytes, now_ns) {
             self.output.push_live(stored)?;
             self.registrations.deliver(id, sequence_id);
         } else {
             self.registrations.want(id, sequence_id);
-            if was_up_to_date {
-                self.memory.lag.fell_behind();
+            if !is_paid {
+                self.mute_if_flooded(id, bytes.next_multiple_of(1_024));
             }
         }
         self.check_lag(bytes)?;

@@ -72,17 +72,24 @@ impl Charges {
         self.meter.overdraw(Flow::Read, bytes / 1_024);
     }
 
-    /// Pays to deliver a new envelope of `bytes` at once. With `false`, its topic must catch up by reading. A flooded
-    /// topic then stays behind, and leaves this count to the caller's other topics.
-    pub(super) fn pay_live(&self, bytes: usize) -> bool {
+    /// Pays to deliver a new envelope of `bytes` at once. Beyond the live limit it counts as the read that it saves.
+    ///
+    /// With `false`, its topic must catch up by reading. A flooded topic then stays behind, and leaves the live limit to
+    /// the caller's other topics.
+    pub(super) fn pay_delivery(&self, bytes: usize) -> bool {
+        self.try_pay(Flow::Live, bytes) || self.try_pay(Flow::Read, bytes)
+    }
+
+    /// Pays for `bytes` if the limit of `flow` has room for them.
+    pub(super) fn try_pay(&self, flow: Flow, bytes: usize) -> bool {
         let paid = self
             .meter
-            .try_spend(Category::Transfer(Flow::Live), bytes.div_ceil(1_024));
+            .try_spend(Category::Transfer(flow), bytes.div_ceil(1_024));
         paid.is_ok()
     }
 
-    /// Pays for `bytes` of new envelopes that a shard has sent in vain. An error ends the stream, because nothing else
-    /// stops the shard.
+    /// Pays for `bytes` of new envelopes that a shard has sent in vain. An error ends the stream, because
+    /// [muting](super::muting) stops only one topic of one stream at a time.
     pub(super) fn pay_skipped(&self, bytes: usize) -> Result<(), Status> {
         let (category, kib) = (Category::Transfer(Flow::Skipped), bytes.div_ceil(1_024));
         self.meter.spend(category, kib).inspect_err(|_| {

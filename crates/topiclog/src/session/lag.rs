@@ -3,7 +3,6 @@
 //! A burst fills the queues of all streams on a topic before any client can read, so at that moment a stalled stream
 //! looks like one that is read. So a stream without room *lags*: it skips the envelopes, and reads them later as history.
 //! It ends only if its client takes nothing while a full queue's bytes arrive, or if no room comes free.
-//! A stream that leaves live delivery for another reason has the same limit on its unread bytes.
 
 use conclave_grpc_web::Status;
 
@@ -29,8 +28,6 @@ enum Phase {
     /// Everything has found room, or has been read since.
     #[default]
     CaughtUp,
-    /// A topic has left live delivery for another reason than memory, such as a rate limit. Reads reserve nothing.
-    Skipping,
     /// `bytes` is the most that found no room. Each read first reserves as much, so that its page is not read in vain.
     Reading { bytes: usize },
     /// That reservation has failed.
@@ -45,22 +42,15 @@ impl Lag {
     /// What the next read must reserve, if the stream lags.
     pub(super) fn reservation_bytes(&self) -> Option<usize> {
         match self.phase {
-            Phase::CaughtUp | Phase::Skipping => None,
+            Phase::CaughtUp => None,
             Phase::Reading { bytes } | Phase::Waiting { bytes, .. } => Some(bytes),
-        }
-    }
-
-    /// Records that a topic which was up to date has skipped an envelope.
-    pub(super) fn fell_behind(&mut self) {
-        if matches!(self.phase, Phase::CaughtUp) {
-            self.phase = Phase::Skipping;
         }
     }
 
     /// Records that an envelope or a page of `refused_bytes` found no room.
     pub(super) fn refused(&mut self, refused_bytes: usize) {
         match &mut self.phase {
-            Phase::CaughtUp | Phase::Skipping => self.phase = Phase::Reading { bytes: refused_bytes },
+            Phase::CaughtUp => self.phase = Phase::Reading { bytes: refused_bytes },
             Phase::Reading { bytes } | Phase::Waiting { bytes, .. } => *bytes = refused_bytes.max(*bytes),
         }
     }
@@ -112,6 +102,6 @@ impl Lag {
 
     /// Whether a queue of `queue_bytes_max` would have overflowed by now, if nothing had been skipped.
     pub(super) fn is_too_far_behind(&self, queue_bytes_max: usize) -> bool {
-        !matches!(self.phase, Phase::CaughtUp) && self.unread_bytes > queue_bytes_max
+        self.is_lagging() && self.unread_bytes > queue_bytes_max
     }
 }

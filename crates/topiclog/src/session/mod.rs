@@ -7,6 +7,7 @@
 //! - `charges`: applies the caller's rate limits;
 //! - `memory`, `slots`: count the session's memory, and store its topics compactly;
 //! - `lag`: decides whether a stream without memory waits or ends;
+//! - `muting`: stops the shard's pushes on a flooded topic, until the stream has caught up;
 //! - `outbox`: queues messages to the shards, with pauses for other calls;
 //! - `pending_publishes`: the client's publishes that wait on the connections to the shards;
 //! - `output`, `frames`: the bounded queue to the client, and the control frames;
@@ -21,6 +22,7 @@ mod lag;
 mod liveness;
 mod machine;
 pub(crate) mod memory;
+mod muting;
 mod outbox;
 pub mod output;
 mod pending_publishes;

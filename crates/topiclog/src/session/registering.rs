@@ -54,14 +54,18 @@ impl Session {
         }
         self.updates.applying = Some(applying);
         for (link_index, change) in changes {
-            if let Some(request) = self
-                .registrar
-                .request_change(link_index, change, &self.registrations)
-            {
-                self.outbox.push(link_index, Outgoing::Register(request));
-            }
+            self.send_change(link_index, change);
         }
         self.finish_applying()
+    }
+
+    pub(super) fn send_change(&mut self, link_index: usize, change: Change) {
+        if let Some(request) = self
+            .registrar
+            .request_change(link_index, change, &self.registrations)
+        {
+            self.outbox.push(link_index, Outgoing::Register(request));
+        }
     }
 
     /// Takes the heads that a shard reports. An error ends the stream.

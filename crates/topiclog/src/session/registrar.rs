@@ -47,12 +47,12 @@ struct Link {
     pending: Option<Pending>,
 }
 
-/// An unanswered request. A later one that asks for heads replaces it.
+/// An unanswered request. Only one with the whole set replaces it.
 #[derive(Debug)]
 struct Pending {
     id: u64,
     asked: Vec<RegistrationId>,
-    /// Topics that did not fit this message. They are sent when it is answered.
+    /// Topics that did not fit this message, or came after it. They are sent when it is answered.
     unsent: VecDeque<RegistrationId>,
     /// A check for stalled shards has seen it.
     has_waited: bool,
@@ -78,7 +78,7 @@ impl Registrar {
         std::mem::take(&mut self.unconnected)
     }
 
-    /// The request that tells a shard of `change`, which `topics` includes already. `None` for an unknown link.
+    /// The request that tells a shard of `change`, which `topics` includes already. `None` if nothing can be sent yet.
     pub(super) fn request_change(
         &mut self,
         link_index: usize,
@@ -86,16 +86,18 @@ impl Registrar {
         topics: &Registrations,
     ) -> Option<Register> {
         let link = self.links.get_mut(link_index)?;
-        let Change { adds, removes } = change;
-        // This request would replace a pending one whose heads are still needed.
-        let is_overtaking = link.pending.is_some() && !adds.is_empty();
-        if link.last_id == 0 || is_overtaking {
+        let Change { mut adds, removes } = change;
+        if link.last_id == 0 {
             return self.request_whole_set(link_index, topics);
         }
-        let request = if adds.is_empty() {
-            link.next_request()
-        } else {
-            link.ask_for_heads(adds, topics)
+        // The heads of a pending request are still needed, so the new topics become the next part of its list.
+        if let Some(pending) = &mut link.pending {
+            pending.unsent.append(&mut adds);
+        }
+        let request = match (adds.is_empty(), removes.is_empty()) {
+            (true, true) => return None,
+            (true, false) => link.next_request(),
+            (false, _) => link.ask_for_heads(adds, topics),
         };
         Some(Register { removes, ..request })
     }

@@ -109,6 +109,21 @@ impl Registrations {
         self.queue(id);
     }
 
+    /// Marks a registration as muted if it is behind, and then returns it.
+    pub(super) fn mute(&mut self, id: RegistrationId) -> Option<Registration> {
+        let registration = self.by_id.get_mut(id).filter(|known| known.is_behind())?;
+        registration.is_muted = true;
+        Some(*registration)
+    }
+
+    /// Unmarks a muted registration if it has caught up, and then returns the index of its link.
+    pub(super) fn unmute(&mut self, id: RegistrationId) -> Option<usize> {
+        let registration = self.by_id.get_mut(id);
+        let registration = registration.filter(|known| known.is_muted && !known.is_behind())?;
+        registration.is_muted = false;
+        Some(registration.link_index())
+    }
+
     /// Dequeues the next registration that needs a history read.
     pub(super) fn next_turn(&mut self) -> Option<RegistrationId> {
         loop {

@@ -31,6 +31,8 @@ pub(super) struct Registration {
     pub(super) has_turn: bool,
     /// Whether a history read has finished for this topic.
     pub(super) had_turn: bool,
+    /// Whether the shard was told to [stop its pushes](super::muting).
+    pub(super) is_muted: bool,
 }
 
 const _: () = assert!(size_of::<Registration>() <= 64);
@@ -124,6 +126,7 @@ impl Slots {
             is_live: false,
             has_turn: false,
             had_turn: false,
+            is_muted: false,
         };
         match self.slots.get_mut(slot as usize) {
             Some(old) => *old = registration,

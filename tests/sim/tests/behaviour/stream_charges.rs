@@ -152,11 +152,14 @@ fn many_streams_on_one_topic_get_only_their_callers_rate_and_end_when_the_shard_
     let endings = outcomes
         .iter()
         .filter_map(|(_, ended)| ended.as_ref()?.as_ref().err());
-    assert_eq!(served, 17, "ten live, and seven that read at once");
-    assert_eq!(Vec::from_iter(endings.map(category)), ["transfer"; 20]);
+    assert_eq!(
+        served, 20,
+        "ten within the live limit, and ten within that of reads"
+    );
+    assert_eq!(Vec::from_iter(endings.map(category)), ["transfer"; 10]);
     let mut replacement = open(&world, &backend).expect("a stream");
     replacement.update(1, topics(0..1), &[]);
-    // One envelope of 10 KiB already exceeds the cap on the overdraft, so the other 19 streams add nothing.
+    // One envelope of 10 KiB already exceeds the cap on the overdraft, so the other nine streams add nothing.
     assert_refused(&world, &mut replacement, "transfer", 11_000);
 }
 

@@ -1,4 +1,4 @@
-//! Tests streams whose caller has no memory for new envelopes: which of them catch up, and which end.
+//! Tests streams whose caller has no memory or no rate left for new envelopes: which of them catch up, and which end.
 
 use conclave_grpc_web::Code;
 
@@ -16,12 +16,16 @@ const ENVELOPE_BYTES: usize = 100_000;
 const QUOTA_BYTES: u64 = 1_600_000;
 
 fn small_world() -> World {
+    // Less than four streams get, so that the charges of stalled ones could end the one that is read.
+    world_with_rate("2400/3600")
+}
+
+fn world_with_rate(transfer: &str) -> World {
     world_with(false, |configuration| {
         configuration.stream_output_bytes_max /= 10;
-        // Less than four streams get, so that the charges of stalled ones could end the one that is read.
         configuration
             .rates
-            .set("TRANSFER", "2400/3600")
+            .set("TRANSFER", transfer)
             .expect("valid rates");
     })
 }
@@ -137,7 +141,7 @@ fn a_stalled_stream_that_lags_on_a_quiet_topic_reads_nothing_and_ends_within_thr
 
 // API-254, API-281
 #[test]
-fn stalled_streams_that_the_live_limit_has_left_behind_end_before_their_charges_end_the_one_that_is_read() {
+fn a_stream_that_is_read_stays_live_after_stalled_ones_have_used_up_the_live_limit() {
     let world = small_world();
     let backend = world.client();
     let [mut reading, _stalled @ ..] = [(); 4].map(|()| subscribe(&world, &backend, "office", &group(0)));
@@ -159,4 +163,30 @@ fn a_flood_does_not_end_a_slow_stream_that_began_behind() {
     world.settle();
     sent.extend((2..6).flat_map(|number| publish_burst(&world, number)));
     assert_eq!(read(&world, &mut slow), sent);
+}
+
+// API-254
+#[test]
+fn streams_that_read_slower_than_a_flood_get_all_of_it_and_are_live_again_afterwards() {
+    let world = world_with_rate("3200/4");
+    let backend = world.client();
+    // Stalled streams look like these, until their network buffers are full.
+    let mut streams = [(); 4].map(|()| (subscribe(&world, &backend, "office", &group(0)), Vec::new()));
+    let mut sent = Vec::new();
+    let mut read_all = || {
+        for (stream, received) in &mut streams {
+            received.extend(read(&world, stream));
+        }
+    };
+    for number in 0..12 {
+        sent.extend(publish_burst(&world, number));
+        read_all();
+    }
+    for _ in 0..20 {
+        world.advance_ms(1_000);
+        read_all();
+    }
+    sent.push(world.say(&group(0), "live"));
+    read_all();
+    assert!(streams.iter().all(|(_, received)| *received == sent));
 }

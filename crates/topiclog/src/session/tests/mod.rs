@@ -1,6 +1,7 @@
 //! Tests the state machine without I/O. `Stream` feeds it shard and client messages and decodes its output.
 
 mod liveness;
+mod muting;
 mod static_streams;
 mod updates;
 

@@ -199,9 +199,15 @@ fn a_change_does_not_overtake_the_heads_that_heal_a_restart() {
     stream.reintroduce().expect("taken");
     assert_eq!(stream.sent(), [Sent::Whole(vec![1])]);
     stream.update(2, &[(2, 0)], &[]).expect("accepted");
-    assert_eq!(stream.sent(), [Sent::Whole(vec![1, 2])]);
-    stream.heads(&[4, 0]).expect("taken");
-    assert_eq!(stream.sent(), [Sent::Read(1, vec![(1, 0)])]);
+    assert_eq!(stream.sent(), []);
+    stream.heads(&[4]).expect("taken");
+    assert_eq!(
+        stream.sent(),
+        [Sent::Change(vec![2], vec![]), Sent::Read(1, vec![(1, 0)])]
+    );
+    assert_eq!(stream.frames(), []);
+    stream.heads(&[0]).expect("taken");
+    assert_eq!(stream.frames(), [Shown::Applied(2, vec![(2, 0)])]);
 }
 
 // API-254, API-261
