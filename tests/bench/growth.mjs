@@ -11,6 +11,7 @@ import { connect } from "../support/clients.mjs";
 import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { groupId, groupMessage, groupTopic, textOf } from "../support/envelopes.mjs";
 import { OPERATOR, postCommand, shardReport } from "../support/operator.mjs";
+import { DiskWatch } from "./support/disk.mjs";
 import { chosenParts, isQuick, reportCount, reportTurns, reportValue } from "./support/figures.mjs";
 import { median, RAISED_LIMITS } from "./support/load.mjs";
 
@@ -49,11 +50,11 @@ function* shardsIn(state) {
 async function running(state, work) {
   const variables = { ...OPERATOR, ...RAISED_LIMITS };
   const deployment = await Deployment.start({ shards: 1, direct: true, state, variables });
-  return work(deployment.url).finally(() => deployment.stop());
+  return work(deployment).finally(() => deployment.stop());
 }
 
 /** Publishes one envelope of 1 KiB to each topic. */
-async function seed(url) {
+async function seed({ url }) {
   const envelope = (group) => groupMessage(group, "x".repeat(1_024));
   for (let done = 0; done < TOPICS; done += 100)
     await connect(url).publish.publish({ envelopes: GROUPS.slice(done, done + 100).map(envelope) });
@@ -153,6 +154,22 @@ async function assertStored(url, after, publishes) {
   assert.equal(stored.size, publishes.length);
 }
 
+/** Reshards a deployment of `count` envelopes while publishes arrive. */
+async function reshardUnderTraffic(deployment, count) {
+  const { url } = deployment;
+  const bytesBefore = (await shardReport(url)).bytes;
+  const disk = new DiskWatch(deployment.runtimes()[0].pid);
+  const over = new AbortController();
+  const resharded = setTimeout(2 * BASELINE_MS)
+    .then(() => reshard(url))
+    .finally(() => over.abort());
+  const both = Promise.all([resharded, publishSteadily(url, over.signal)]);
+  const [moments, publishes] = await both.finally(() => disk.stop());
+  const bytesWritten = disk.writtenBytes();
+  await assertStored(url, count, publishes);
+  return { moments, publishes, disk, bytesWritten, bytesBefore, bytesAfter: (await shardReport(url)).bytes };
+}
+
 /** Reports one case, and returns its longest wait in seconds. */
 async function measure(state, count, isArchived) {
   await running(state, seed);
@@ -163,16 +180,8 @@ async function measure(state, count, isArchived) {
     database.exec("PRAGMA synchronous = FULL; UPDATE sequencer SET mark = mark + 1; PRAGMA wal_checkpoint");
     baselineSeconds = copySeconds(database);
   }
-  const { moments, publishes, bytesBefore, bytesAfter } = await running(state, async (url) => {
-    const bytesBefore = (await shardReport(url)).bytes;
-    const over = new AbortController();
-    const resharded = setTimeout(2 * BASELINE_MS)
-      .then(() => reshard(url))
-      .finally(() => over.abort());
-    const [moments, publishes] = await Promise.all([resharded, publishSteadily(url, over.signal)]);
-    await assertStored(url, count, publishes);
-    return { moments, publishes, bytesBefore, bytesAfter: (await shardReport(url)).bytes };
-  });
+  const run = await running(state, (deployment) => reshardUnderTraffic(deployment, count));
+  const { moments, publishes, disk, bytesWritten, bytesBefore, bytesAfter } = run;
   let kept = 0;
   for (const database of shardsIn(state)) kept += database.prepare("SELECT count(*) AS rows FROM envelope").get().rows;
   assert.equal(kept, count + publishes.length, "each envelope is on one shard");
@@ -181,14 +190,24 @@ async function measure(state, count, isArchived) {
   const waits = (fromMs, toMs) =>
     publishes.filter(({ startMs }) => fromMs <= startMs && startMs < toMs).map(({ waitMs }) => waitMs);
   const duringReshard = publishes.filter(({ startMs, waitMs }) => startMs + waitMs >= copy);
-  const longestSeconds = duringReshard.reduce((longest, { waitMs }) => Math.max(longest, waitMs), 0) / 1_000;
+  const slowest = duringReshard.reduce((one, other) => (other.waitMs > one.waitMs ? other : one));
+  const [longestSeconds, answeredMs] = [slowest.waitMs / 1_000, slowest.startMs + slowest.waitMs];
+  const stage = answeredMs < pause ? "copy" : slowest.startMs < pruning ? "pause" : "clean-up";
+  console.error(
+    `The longest wait was in the ${stage}, ${Math.round((slowest.startMs - copy) / 1_000)} s into the reshard.`,
+  );
   const medians = [waits(copy - BASELINE_MS, copy), waits(copy, pause)].map(median);
   const what = `with ${count.toLocaleString("en")} ${isArchived ? "archived envelopes" : "envelopes of 1 KiB"}`;
   reportValue(`the longest wait of a publish, ${what}`, longestSeconds, "s", 5);
+  reportValue(`the disk's part of that wait, ${what}`, disk.waitedMs(slowest.startMs, answeredMs) / 1_000, "s");
   reportTurns(`a publish during the copy (baseline: before it), ${what}`, [medians], "ms, p50", 2);
   reportTurns(`the copy, ${what}`, [[baselineSeconds, (pause - copy) / 1_000]], "s");
+  reportValue(`the disk's part of the copy, ${what}`, disk.waitedMs(copy, pause) / 1_000, "s");
   reportValue(`the pause, ${what}`, (pruning - pause) / 1_000, "s");
   reportValue(`the clean-up, ${what}`, (end - pruning) / 1_000, "s");
+  reportCount(`all writes (baseline: the shard's size ${what})`, bytesWritten / 1e6, "MB", {
+    baseline: bytesBefore / 1e6,
+  });
   reportCount(`the first shard's size afterwards (baseline: its size ${what})`, bytesAfter / 1e6, "MB", {
     // A slower machine takes more publishes meanwhile, which must not change the ratio.
     baseline: (bytesBefore + publishes.length * 1_024) / 1e6,
