@@ -195,7 +195,7 @@ test("the shortest estimate is that of the largest shard, and the longest that o
   const objects = [150e6, 300e6].map((bytes, index) => ({ name: `shard-${index}`, bytes }));
   const call = async (command) => (command === "status" ? { shards: 2, objects } : { stage: "done" });
   await reshard({ deployment: { call }, argument: "4", confirm() {} });
-  assert.match(printed.calls[0].arguments[0], /about 60 s to 22 min\./);
+  assert.match(printed.calls[0].arguments[0], /about 60 s to 30 min\./);
 });
 
 test("after an abort that broke off, status says so, and a new reshard asks first", async () => {
