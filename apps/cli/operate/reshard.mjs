@@ -11,7 +11,7 @@ import { ReshardProgress } from "./reshard_progress.mjs";
 
 export const SHARDS_MAX = 64;
 
-/** The bytes of a shard that are copied in a second, if its envelopes are small or archived (docs/benchmarks.md, "Growth"). */
+/** A low estimate of the bytes that a shard copies in a second, if its envelopes are small or archived (docs/benchmarks.md, "Growth"). */
 const SLOW_RATE = 0.25e6;
 /** The same for large envelopes. */
 const FAST_RATE = 5e6;
