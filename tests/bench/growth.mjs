@@ -191,7 +191,8 @@ async function measure(state, count, isArchived) {
     publishes.filter(({ startMs }) => fromMs <= startMs && startMs < toMs).map(({ waitMs }) => waitMs);
   const duringReshard = publishes.filter(({ startMs, waitMs }) => startMs + waitMs >= copy);
   const slowest = duringReshard.reduce((one, other) => (other.waitMs > one.waitMs ? other : one));
-  const [longestSeconds, answeredMs] = [slowest.waitMs / 1_000, slowest.startMs + slowest.waitMs];
+  const longestSeconds = slowest.waitMs / 1_000;
+  const answeredMs = slowest.startMs + slowest.waitMs;
   const stage = answeredMs < pause ? "copy" : slowest.startMs < pruning ? "pause" : "clean-up";
   console.error(
     `The longest wait was in the ${stage}, ${Math.round((slowest.startMs - copy) / 1_000)} s into the reshard.`,
