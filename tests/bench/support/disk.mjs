@@ -1,6 +1,7 @@
 // Watches a process's use of the disk, to tell its own work from a disk that stalls. Linux only.
 
 import fs from "node:fs";
+import { statOf } from "./stat.mjs";
 
 /** No divisor of a benchmark's intervals, so that the samples do not keep step with its requests. */
 const SAMPLE_MS = 13;
@@ -17,7 +18,7 @@ export class DiskWatch {
     let previousMs = performance.now();
     this.#timer = setInterval(() => {
       const nowMs = performance.now();
-      if (this.#isWaiting()) this.#waits.push([previousMs, nowMs]);
+      if (statOf(`/proc/${pid}`)?.state === "D") this.#waits.push([previousMs, nowMs]);
       previousMs = nowMs;
     }, SAMPLE_MS);
   }
@@ -30,23 +31,10 @@ export class DiskWatch {
 
   /** What the process has written since its start, to files and to sockets. */
   writtenBytes() {
-    return Number(/^wchar: (\d+)/m.exec(this.#read("io"))[1]);
+    return Number(/^wchar: (\d+)/m.exec(fs.readFileSync(`/proc/${this.#pid}/io`, "latin1"))[1]);
   }
 
   stop() {
     clearInterval(this.#timer);
-  }
-
-  #isWaiting() {
-    try {
-      return this.#read("stat").includes(") D ");
-    } catch {
-      // Expected: the process has died. A timer has nobody to tell, and `writtenBytes` fails too.
-      return false;
-    }
-  }
-
-  #read(file) {
-    return fs.readFileSync(`/proc/${this.#pid}/${file}`, "latin1");
   }
 }

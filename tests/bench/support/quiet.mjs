@@ -4,6 +4,7 @@ import fs from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { until } from "../../support/until.mjs";
 import { cpuMs } from "./cpu.mjs";
+import { statOf } from "./stat.mjs";
 
 /** Quiet processes use at most `QUIET_CPU_MS` in `QUIET_MS`. */
 const QUIET_MS = 150;
@@ -16,13 +17,8 @@ function tasksIn(folder) {
     .readdirSync(folder)
     .filter(Number)
     .flatMap((id) => {
-      try {
-        const [state, parent] = fs.readFileSync(`${folder}/${id}/stat`, "latin1").split(") ").at(-1).split(" ");
-        return { id, state, parent };
-      } catch {
-        // Expected: it has ended meanwhile.
-        return [];
-      }
+      const stat = statOf(`${folder}/${id}`);
+      return stat ? { id, ...stat } : [];
     });
 }
 
