@@ -13,7 +13,7 @@ export const SHARDS_MAX = 64;
 
 /** A low estimate of the bytes that a shard copies in a second, if its envelopes are small or archived (docs/benchmarks.md, "Growth"). */
 const SLOW_RATE = 0.25e6;
-/** The same for large envelopes. */
+/** The bytes in a second if its envelopes are large. */
 const FAST_RATE = 5e6;
 
 const AFTER_SWITCH =
