@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
 import { build } from "esbuild";
-import { FEATURES } from "../../web-client/floors.mjs";
+import { FEATURES } from "../../web-client/layers.mjs";
 import { ENTRY_POINTS } from "../../www/build/entry_points.mjs";
 import { makeProject } from "../support/project.mjs";
 

@@ -29,12 +29,12 @@ const CORE = ["rules", "time", "backend", "wasm", "hosts", "deployment", "owner"
 export const FEATURES = ["users", "conversations", "evidence", "notifications", "agents", "app", "react", "cloudflare"];
 
 /** All folders, lowest first. Each imports only from those before it. ARCHITECTURE.md says what each is for. */
-const FLOORS = [...CORE, ...FEATURES];
+const LAYERS = [...CORE, ...FEATURES];
 
 const CORE_ENTRY_POINTS = `${TS}(index|node|worker|conclave_worker|backend)\\.ts$`;
 const FEATURE_ENTRY_POINTS = `${TS}(app|react|cloudflare|service_worker|verify)\\.ts$`;
 
-const anyOf = (/** @type {string[]} */ floors) => `${TS}(${floors.join("|")})/`;
+const anyOf = (/** @type {string[]} */ layers) => `${TS}(${layers.join("|")})/`;
 
 /** @type {import("dependency-cruiser").IConfiguration} */
 export default {
@@ -61,12 +61,12 @@ export default {
       from: { path: TS, pathNot: `${TS}${rule}$` },
       to: { path: library },
     })),
-    ...FLOORS.map((floor, index) => ({
-      name: "only-from-lower-floors",
+    ...LAYERS.map((layer, index) => ({
+      name: "only-from-lower-layers",
       comment: "Move what both folders need into the lower one.",
       severity: /** @type {const} */ ("error"),
-      from: { path: anyOf([floor]) },
-      to: { path: TS, pathNot: [anyOf(FLOORS.slice(0, index + 1)), ...BESIDE_THE_MODULE] },
+      from: { path: anyOf([layer]) },
+      to: { path: TS, pathNot: [anyOf(LAYERS.slice(0, index + 1)), ...BESIDE_THE_MODULE] },
     })),
     {
       name: "no-cycle",
@@ -90,13 +90,13 @@ export default {
       to: { path: [anyOf(FEATURES), FEATURE_ENTRY_POINTS] },
     },
     {
-      name: "every-file-has-a-floor",
-      comment: "Move the file into a folder, or list the new folder or entry point in web-client/floors.mjs.",
+      name: "every-file-has-a-layer",
+      comment: "Move the file into a folder, or list the new folder or entry point in web-client/layers.mjs.",
       severity: "error",
       from: {},
       module: {
         path: TS,
-        pathNot: [anyOf(FLOORS), CORE_ENTRY_POINTS, FEATURE_ENTRY_POINTS, ...BESIDE_THE_MODULE],
+        pathNot: [anyOf(LAYERS), CORE_ENTRY_POINTS, FEATURE_ENTRY_POINTS, ...BESIDE_THE_MODULE],
         // A rule about a file must have this condition. 100 is its maximum.
         numberOfDependentsLessThan: 100,
       },
