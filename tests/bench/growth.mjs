@@ -214,7 +214,7 @@ async function measure(state, count, isArchived) {
     baseline: (bytesBefore + publishes.length * 1_024) / 1e6,
     goal: 0.4,
     // A small shard is mostly tables that do not shrink.
-    guard: SCALE < 1 ? 1 : 0.4,
+    budget: SCALE < 1 ? 1 : 0.4,
   });
   return longestSeconds;
 }

@@ -5,7 +5,7 @@ import { fork } from "node:child_process";
 import { once } from "node:events";
 import { checkCount, chosenParts } from "./support/figures.mjs";
 
-/** Each part has its own process. One that fails breaks a guard, so that the others' figures are kept. */
+/** Each part has its own process. One that fails exceeds a budget, so that the others' figures are kept. */
 async function run(part) {
   const [status] = await once(
     fork(new URL("objects/part.mjs", import.meta.url), [part, ...process.argv.slice(2)]),

@@ -88,7 +88,7 @@ try {
 const counted = await CountedDeployment.start({ shards: 1, variables: RAISED_LIMITS, direct: true });
 try {
   // A topic's first envelope writes two more rows. So each count keeps to one group.
-  const count = (what, load, guards) => reportRequestCosts(what, counted, load, guards);
+  const count = (what, load, budgets) => reportRequestCosts(what, counted, load, budgets);
   await count(
     "a publish of one envelope",
     { next: messages(1) },

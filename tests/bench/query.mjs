@@ -79,12 +79,12 @@ try {
 const counted = await CountedDeployment.start({ shards: 1, variables: RAISED_LIMITS, direct: true });
 try {
   const { port } = addressOf(counted);
-  const count = (what, request, inFlight, guards) =>
-    reportRequestCosts(what, counted, { next: constant(request), inFlight }, guards);
+  const count = (what, request, inFlight, budgets) =>
+    reportRequestCosts(what, counted, { next: constant(request), inFlight }, budgets);
   const one = requests.groups(1);
   await fill(port, one);
   const what = "a page of 1,000 envelopes";
-  reportCount(what, (await lengthOf(port, page(one, PAGE))) / 1_024, "KiB", { guard: 1_130 });
+  reportCount(what, (await lengthOf(port, page(one, PAGE))) / 1_024, "KiB", { budget: 1_130 });
   await count(what, page(one, PAGE), 1, { events: 1, statements: 2, rowsRead: 2_003 });
   await count(`${IN_FLIGHT} such pages at a time`, page(one, PAGE), IN_FLIGHT, {
     loads: IN_FLIGHT,

@@ -62,35 +62,35 @@ async function countOn(shards) {
 const one = await countOn(1);
 const sixteen = await countOn(16);
 
-/** Reports what `pick` takes from both runs. `guard` limits the ratio, and `oneShardMax` the baseline, because both counts may grow together. */
-function compare(what, unit, pick, { oneShardMax, guard }) {
-  checkCount(`${what}, on one shard`, pick(one), unit, { guard: oneShardMax });
-  reportCount(what, pick(sixteen), unit, { baseline: pick(one), guard });
+/** Reports what `pick` takes from both runs. `budget` limits the ratio, and `oneShardMax` the baseline, because both counts may grow together. */
+function compare(what, unit, pick, { oneShardMax, budget }) {
+  checkCount(`${what}, on one shard`, pick(one), unit, { budget: oneShardMax });
+  reportCount(what, pick(sixteen), unit, { baseline: pick(one), budget });
 }
 
 /** One shard has no Sequencer, so this row has no baseline. */
-const reportSequencer = (what, calls, guard) => reportCount(what, calls, "calls to the Sequencer", { guard });
+const reportSequencer = (what, calls, budget) => reportCount(what, calls, "calls to the Sequencer", { budget });
 
 /** A message on a stream's connection does the work of a call. */
 const shardCalls = ({ shards }) => shards.calls + shards.messages;
 const rows = ({ shards, sequencer }) => shards.rowsWritten + sequencer.rowsWritten;
 const webSockets = ({ clients }) => clients.calls.filter((call) => call === "GET Subscribe").length;
-const ONLY_ONE = { oneShardMax: 1, guard: 1 };
+const ONLY_ONE = { oneShardMax: 1, budget: 1 };
 
 const POST = "a post among 4";
-compare(POST, "rows written", ({ posts }) => rows(posts) / POSTS, { oneShardMax: 32, guard: 1.05 });
-compare(POST, "calls to shards", ({ posts }) => shardCalls(posts) / POSTS, { oneShardMax: 9.9, guard: 1.1 });
-// How many publishes share a batch depends on timing, so the guard allows a batch for each.
+compare(POST, "rows written", ({ posts }) => rows(posts) / POSTS, { oneShardMax: 32, budget: 1.05 });
+compare(POST, "calls to shards", ({ posts }) => shardCalls(posts) / POSTS, { oneShardMax: 9.9, budget: 1.1 });
+// How many publishes share a batch depends on timing, so the budget allows a batch for each.
 reportSequencer(POST, sixteen.posts.sequencer.calls / POSTS, 9.9);
 compare(POST, "connections of a client", ({ posts }) => posts.clients.connections / FOUR.length, ONLY_ONE);
 
 const COMMIT = `an XMTP commit with ${WELCOMES} Welcomes`;
-compare(COMMIT, "rows written", ({ commits }) => rows(commits) / COMMITS, { oneShardMax: 27.5, guard: 1.7 });
-compare(COMMIT, "calls to shards", ({ commits }) => shardCalls(commits) / COMMITS, { oneShardMax: 1, guard: 13.9 });
+compare(COMMIT, "rows written", ({ commits }) => rows(commits) / COMMITS, { oneShardMax: 27.5, budget: 1.7 });
+compare(COMMIT, "calls to shards", ({ commits }) => shardCalls(commits) / COMMITS, { oneShardMax: 1, budget: 13.9 });
 reportSequencer(COMMIT, sixteen.commits.sequencer.calls / COMMITS, 1);
 compare(COMMIT, "connections of a client", ({ commits }) => commits.clients.connections, ONLY_ONE);
 
 const START = `a start with ${GROUPS.length} conversations`;
 compare(START, "WebSocket connections of a client", ({ start }) => webSockets(start), ONLY_ONE);
-compare(START, "connections to shards", ({ start }) => start.shards.connections, { oneShardMax: 1, guard: 16 });
+compare(START, "connections to shards", ({ start }) => start.shards.connections, { oneShardMax: 1, budget: 16 });
 reportSequencer(START, sixteen.start.sequencer.calls, 2);

@@ -143,10 +143,11 @@ async function postAfterQuietMinutes(link, { page, post }) {
   return link(post);
 }
 
-/** `run(link)` passes its work to `link`. `goal` is for the time, and `guard` for the count, both in trips. */
-async function measure(what, { goal, guard }, run) {
+/** `run(link)` passes its work to `link`. `goal` is for the time, and `budget` for the count, both in trips. */
+async function measure(what, { goal, budget }, run) {
   if (PARTS.includes("times")) reportTime(what, goal, await repeat(() => run(slowly)));
-  if (PARTS.includes("counts")) reportCount(what, await fewestTrips(guard, () => run(inLockstep)), "trips", { guard });
+  if (PARTS.includes("counts"))
+    reportCount(what, await fewestTrips(budget, () => run(inLockstep)), "trips", { budget });
 }
 
 async function laterPosts(size) {
@@ -155,8 +156,8 @@ async function laterPosts(size) {
   for (const name of app.names.slice(1)) await app.accept(name);
   // WebAssembly starts unoptimised.
   await repeat(app.post);
-  await measure(`a post, ${size} members`, { goal: 3.5, guard: 3 }, (link) => link(app.post));
-  await measure(`a post after five quiet minutes, ${size} members`, { goal: 4, guard: 3 }, (link) =>
+  await measure(`a post, ${size} members`, { goal: 3.5, budget: 3 }, (link) => link(app.post));
+  await measure(`a post after five quiet minutes, ${size} members`, { goal: 4, budget: 3 }, (link) =>
     postAfterQuietMinutes(link, app),
   );
   await app.page.close();
@@ -207,18 +208,18 @@ try {
   await laterPosts(2);
   await laterPosts(4);
   await laterPosts(10);
-  await measure("the first post, 2 members", { goal: 5, guard: 4 }, (link) => firstPost(link, 2, 0));
-  await measure("the first post, 4 members, if the author can compute the topic", { goal: 6, guard: 5 }, (link) =>
+  await measure("the first post, 2 members", { goal: 5, budget: 4 }, (link) => firstPost(link, 2, 0));
+  await measure("the first post, 4 members, if the author can compute the topic", { goal: 6, budget: 5 }, (link) =>
     firstPost(link, 4, 0),
   );
-  await measure("the first post, 4 members, if the author must ask for the topic", { goal: 6, guard: 6 }, (link) =>
+  await measure("the first post, 4 members, if the author must ask for the topic", { goal: 6, budget: 6 }, (link) =>
     firstPost(link, 4, 3),
   );
   const neighbour = await openApp(1, deployment.url);
   // No client can avoid the trips of TCP and TLS on a first visit.
   relay.connectionTrips = 0;
-  await measure("opening a new agent", { goal: 1.5, guard: 1 }, opening);
-  await measure("opening a new agent and receiving an invitation", { goal: 2.5, guard: 2 }, (link) =>
+  await measure("opening a new agent", { goal: 1.5, budget: 1 }, opening);
+  await measure("opening a new agent and receiving an invitation", { goal: 2.5, budget: 2 }, (link) =>
     opening(link, neighbour),
   );
 } finally {

@@ -1,4 +1,4 @@
-// The size guards of the Worker and the client (docs/decisions/0043-the-border-of-the-client.md). Only release builds meet them.
+// The size budgets of the Worker and the client (docs/decisions/0043-the-border-of-the-client.md). Only release builds meet them.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -8,15 +8,15 @@ import { test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { root } from "../support/project.mjs";
 
-const GUARD_BYTES = 1320 * 1024;
+const BUDGET_BYTES = 1320 * 1024;
 
 test("the Worker's module and script fit in 1,320 KiB after gzip", () => {
   const size = (name) => gzipSync(fs.readFileSync(path.join(root, "target/worker", name))).length;
   const bytes = size("index_bg.wasm") + size("entry.js");
-  assert.ok(bytes <= GUARD_BYTES, `${bytes} bytes`);
+  assert.ok(bytes <= BUDGET_BYTES, `${bytes} bytes`);
 });
 
-test("the client stays within its size guards, and the sizes in its README are those of what was built", () => {
+test("the client stays within its size budgets, and the sizes in its README are those of what was built", () => {
   const script = path.join(root, "web-client/tools/sizes.mjs");
   const { stderr, status } = spawnSync(process.execPath, [script, "--check"], { encoding: "utf8" });
   assert.equal(status, 0, stderr);

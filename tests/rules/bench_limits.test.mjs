@@ -16,30 +16,30 @@ function rowsOf(t, work) {
 
 const turnsOf = (turn, length = COMPARED_TURNS) => Array.from({ length }, (_, index) => turn(index));
 
-test("a time, a rate or an unknown unit cannot have a guard", () => {
+test("a time, a rate or an unknown unit cannot have a budget", () => {
   for (const unit of ["ms", "ms of CPU", "ms, p99", "rows/s", "MB/s", "calls a second", "times", "dollars"]) {
-    assert.throws(() => report({ what: "w", conclave: 1, unit, guard: 2 }), /is no count/, unit);
+    assert.throws(() => report({ what: "w", conclave: 1, unit, budget: 2 }), /is no count/, unit);
     assert.throws(() => checkCount("w", 1, unit, { goal: 2 }), /is no count/, unit);
     assert.throws(() => reportSpread("w", [[1, 1]], unit, 2), /is no count/, unit);
   }
 });
 
 test("a time that misses its goal says so, and breaks nothing", (t) => {
-  const [{ goal, guard, isSlower }] = rowsOf(t, () => reportValue("w", 3, "ms", 2));
-  assert.deepEqual([goal.verdict, guard, isSlower], ["missed", null, false]);
+  const [{ goal, budget, isSlower }] = rowsOf(t, () => reportValue("w", 3, "ms", 2));
+  assert.deepEqual([goal.verdict, budget, isSlower], ["missed", null, false]);
 });
 
-test("a count's goal is its guard, unless it names another", (t) => {
-  for (const [count, limits, verdict, isBroken] of [
+test("a count's goal is its budget, unless it names another", (t) => {
+  for (const [count, limits, verdict, isExceeded] of [
     [2, { goal: 2 }, "met", false],
     [3, { goal: 2 }, "missed", true],
-    [3, { goal: 2, guard: 3 }, "missed", false],
+    [3, { goal: 2, budget: 3 }, "missed", false],
     [8, { goal: 2, baseline: 4 }, "met", false],
     [9, { goal: 2, baseline: 4 }, "missed", true],
-    [undefined, { guard: 2 }, undefined, true],
+    [undefined, { budget: 2 }, undefined, true],
   ]) {
     const [row] = rowsOf(t, () => reportCount("w", count, "rows read", limits));
-    assert.deepEqual([row.goal?.verdict, row.guard.isBroken], [verdict, isBroken]);
+    assert.deepEqual([row.goal?.verdict, row.budget.isExceeded], [verdict, isExceeded]);
     assert.deepEqual(
       rowsOf(t, () => checkCount("w", count, "rows read", limits)),
       verdict === "met" ? [] : [row],

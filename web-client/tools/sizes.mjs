@@ -1,7 +1,7 @@
 // Generates the table of download sizes in the client's README: one row for each entry point.
 //
 //     node web-client/tools/sizes.mjs            writes the table
-//     node web-client/tools/sizes.mjs --check    fails when it is stale, or when an entry exceeds its size guard
+//     node web-client/tools/sizes.mjs --check    fails when it is stale, or when an entry exceeds its size budget
 
 import path from "node:path";
 import zlib from "node:zlib";
@@ -14,10 +14,10 @@ import { put } from "./generated.mjs";
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const MODULE = path.join(root, "target/client-package/dist/conclave_web_client_bg.wasm");
 const README = path.join(root, "web-client/README.md");
-/** The endpoint's size guard, including module and glue, in KiB after brotli. It is no goal: it only shows growth that nobody intended. */
+/** The endpoint's size budget, including module and glue, in KiB after brotli. It is no goal: it only shows growth that nobody intended. */
 const ENDPOINT_KIB_MAX = 683;
 /**
- * The guards of the entries that add code to an endpoint. `/app` gets its endpoint from the app, so it loads no module.
+ * The budgets of the entries that add code to an endpoint. `/app` gets its endpoint from the app, so it loads no module.
  * @type {Record<string, number>}
  */
 const LAYERED_KIB_MAX = {
@@ -66,7 +66,7 @@ async function scriptsOf(entry) {
 /** @param {number} bytes */
 const kib = (bytes) => (bytes / 1024).toFixed(1);
 
-/** Measures each entry point, and fails the script if one exceeds its guard. */
+/** Measures each entry point, and fails the script if one exceeds its budget. */
 async function measure() {
   const rows = ["| import | scripts | module | together |", "|---|---|---|---|"];
   for (const [name, entry] of ENTRY_POINTS) {

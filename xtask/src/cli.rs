@@ -297,8 +297,8 @@ pub(crate) enum Family {
     cargo xtask bench publish query          only these two\n  \
     cargo xtask bench publish --quick        a shorter run, printed only\n  \
     cargo xtask bench --against HEAD~3       this client and an earlier one, in Chromium\n\n\
-    A time is compared with a baseline, in turns. It may miss its goal on a slow machine, so only counts have guards.\n\
-    Fails only if a count breaks its guard, or if --against shows a slowdown.\n\
+    A time is compared with a baseline, in turns. It may miss its goal on a slow machine, so only counts have budgets.\n\
+    Fails only if a count exceeds its budget, or if --against shows a slowdown.\n\
     With CONCLAVE_BENCH_PARTS, the results are only printed.")]
 pub(crate) struct BenchArguments {
     /// The families to measure. The default is all of them.

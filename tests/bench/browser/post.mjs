@@ -27,10 +27,10 @@ const COUNTED_POSTS = isQuick ? 4 : 10;
 const COUNTED_CONVERSATIONS = 3;
 
 /**
- * A post's writing transactions vary by one. Messages have no guard: React and the worker
+ * A post's writing transactions vary by one. Messages have no budget: React and the worker
  * send one whenever they yield, which they do more often on a slow machine.
  */
-const GUARDS = { chat: { readonly: 0, readwrite: 6, request: 0 }, bare: { readonly: 0, readwrite: 5, request: 0 } };
+const BUDGETS = { chat: { readonly: 0, readwrite: 6, request: 0 }, bare: { readonly: 0, readwrite: 5, request: 0 } };
 
 /** A new user's page, and the user who writes to her. */
 class Reader {
@@ -157,7 +157,7 @@ export async function counts(machine) {
     const turns = Array.from({ length: COUNTED_POSTS }, (_, index) => builds.map((posts) => posts[index]));
     for (const [kind, unit] of Object.entries(KINDS))
       reportBuilds(what, turns, (calls) => calls.filter((call) => call.kind === kind).length, unit, {
-        guard: GUARDS[page][kind],
+        budget: BUDGETS[page][kind],
       });
   }
 }

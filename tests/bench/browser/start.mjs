@@ -94,7 +94,7 @@ export async function start(machine) {
   }
   const ends = turns.map(({ late, long }) => [late.endedMs, long.endedMs]);
   reportTurns(
-    `until the start has ended and a post can leave: ${reader} (baseline: a start without early rows)`,
+    `until the start has ended and a post can leave: ${reader} (baseline: a start that shows nothing before its end)`,
     ends,
     "ms",
   );

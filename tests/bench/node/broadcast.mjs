@@ -26,6 +26,6 @@ export async function broadcast(machine) {
     "ms of CPU",
     1.2,
   );
-  // A send ends like this at a deadline, so the number depends on the machine and has no guard.
+  // A send ends like this at a deadline, so the number depends on the machine and has no budget.
   checkValue("sends to many contacts that end with `delivery-pending`", pending, "sends", 0);
 }

@@ -10,7 +10,7 @@ export async function sizes(machine) {
   try {
     // A store's file grows in steps, so its growth needs many posts.
     for (const [members, count, receivedGoal, storedLimits] of [
-      [2, 200, 8, { goal: 1, guard: 1.25 }],
+      [2, 200, 8, { goal: 1, budget: 1.25 }],
       [4, 200, 16, { goal: 2 }],
       [10, 3, 55],
       [32, 1, 400],

@@ -12,10 +12,10 @@ const LARGE = 400_000;
 
 /** The goal for each cost of the last turns, over that of the early ones. */
 const SLOWDOWN_MAX = 1.25;
-/** The guard for the counts among them. Timers decide how often a conversation is evicted and loaded again. */
+/** The budget for the counts among them. Timers decide how often a conversation is evicted and loaded again. */
 const GROWTH_MAX = 1.5;
 
-/** The guard for each user. A longer wake has more retries, so this leaves room for a request to catch up and all eight of them. */
+/** The budget for each user. A longer wake has more retries, so this leaves room for a request to catch up and all eight of them. */
 const RESTORE_PUBLISHES_MAX = 10;
 
 /** The costs other than CPU time. */
@@ -66,7 +66,7 @@ export async function measure(stage, scaled) {
     checkCount(`growth of ${name} ${after}`, last[field], unit, {
       baseline: first[field],
       goal: SLOWDOWN_MAX,
-      guard: GROWTH_MAX,
+      budget: GROWTH_MAX,
     });
 
   const present = devices.filter((_, user) => !isAway(user));
@@ -96,7 +96,7 @@ export async function measure(stage, scaled) {
     `publishes after the backend is restored from a backup, with ${away} users away`,
     (await maintain()).publishes,
     "calls",
-    { goal: away, guard: RESTORE_PUBLISHES_MAX * users },
+    { goal: away, budget: RESTORE_PUBLISHES_MAX * users },
   );
   checkCount("publishes in the second wake after a restore", (await maintain()).publishes, "calls", { goal: 0 });
 }

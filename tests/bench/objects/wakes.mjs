@@ -17,7 +17,7 @@ const CHECKS = [
   ["publishes", "publishes", "calls", 1],
 ];
 
-/** The guard for those ratios. On a busy machine, the same exchange takes four publishes or five. */
+/** The budget for those ratios. On a busy machine, the same exchange takes four publishes or five. */
 const RATIO_MAX = 2;
 
 export async function measure(stage, scaled) {
@@ -93,7 +93,7 @@ export async function measure(stage, scaled) {
   const wake = `a wake for one exchange, with ${size} (baseline: a new agent's)`;
   reportTurns(wake, [[young.cpuMs, large.cpuMs]], "ms of CPU", 2);
   for (const [name, field, unit, goal] of CHECKS)
-    checkCount(`${name} of ${wake}`, large[field], unit, { baseline: young[field], goal, guard: RATIO_MAX });
+    checkCount(`${name} of ${wake}`, large[field], unit, { baseline: young[field], goal, budget: RATIO_MAX });
   const history = `a wake for a user with ${counted(longCount)} earlier posts`;
   reportValue(`extra work in ${history}`, longest.cpuMs - large.cpuMs, "ms of CPU", 150);
   checkCount(`extra wasm memory in ${history}`, longest.wasmMiB - large.wasmMiB, "MiB", { goal: 12 });

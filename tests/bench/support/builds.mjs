@@ -37,8 +37,8 @@ export async function inTurns(count, sides, measure) {
  * Reports the figure that `pick` takes from a result. Each turn has a result for each of `BUILDS`.
  * Only a count may have limits, and a comparison judges no `goal`.
  */
-export function reportBuilds(what, turns, pick, unit, { goal, guard = goal } = {}) {
+export function reportBuilds(what, turns, pick, unit, { goal, budget = goal } = {}) {
   const values = turns.map((turn) => turn.map(pick));
-  if (isComparison) reportSpread(what, values, unit, guard);
-  else reportCount(what, median(values.flat()), unit, { goal, guard });
+  if (isComparison) reportSpread(what, values, unit, budget);
+  else reportCount(what, median(values.flat()), unit, { goal, budget });
 }

@@ -2,9 +2,9 @@
 // load on the machine affects both. The medians go to standard output for `cargo xtask bench`, one JSON object per
 // line.
 //
-// Any result may have a goal, and only a count may have a guard: see `limits.mjs`. Both apply to the ratio, or to the value if there is no baseline.
+// Any result may have a goal, and only a count may have a budget: see `limits.mjs`. Both apply to the ratio, or to the value if there is no baseline.
 
-import { isSlowdown, judgeGoal, judgeGuard, meetsGoal } from "./limits.mjs";
+import { isSlowdown, judgeGoal, judgeBudget, meetsGoal } from "./limits.mjs";
 import { Side, median } from "./load.mjs";
 import { profile } from "./profile.mjs";
 
@@ -37,8 +37,8 @@ const RUNS_NEAR_GOAL = 3;
 /** Takes each result. `repeatNearGoal` replaces it while it collects a run. */
 let take = (result) => print([result]);
 
-/** A count is not worth repeating, and one with a goal always has a guard. */
-const needsRepeating = (result) => result.guard === undefined && !meetsGoal(result, MARGIN);
+/** A count is not worth repeating, and one with a goal always has a budget. */
+const needsRepeating = (result) => result.budget === undefined && !meetsGoal(result, MARGIN);
 
 /** Prints one row from the runs of one result. Where they differ, it shows their range. */
 function print(runs) {
@@ -55,7 +55,7 @@ function print(runs) {
     conclave: range("conclave", digits),
     ratio: range("ratio", 2),
     goal: judgeGoal(runs),
-    guard: judgeGuard(runs),
+    budget: judgeBudget(runs),
     isSlower: false,
   };
   console.log(JSON.stringify(figure));
@@ -95,9 +95,9 @@ export function reportTurns(what, turns, unit, goal) {
 
 /**
  * Prints the medians of `turns`, which are pairs of an earlier build's cost and the current one's, each with its lowest and highest value.
- * A baseline of 0 gives no ratio. `guard` is an upper limit for the current build's median count.
+ * A baseline of 0 gives no ratio. `budget` is an upper limit for the current build's median count.
  */
-export function reportSpread(what, turns, unit, guard) {
+export function reportSpread(what, turns, unit, budget) {
   const spread = (values, text) => {
     if (!values.every(Number.isFinite)) return "";
     const [middle, lowest, highest] = [median(values), Math.min(...values), Math.max(...values)].map(text);
@@ -110,7 +110,7 @@ export function reportSpread(what, turns, unit, guard) {
   const ratio = spread(ratios, (value) => value.toFixed(2));
   const verdicts = {
     goal: null,
-    guard: judgeGuard([{ what, unit, guard, conclave: median(sides[1]) }]),
+    budget: judgeBudget([{ what, unit, budget, conclave: median(sides[1]) }]),
     isSlower: isSlowdown(turns),
   };
   console.log(JSON.stringify({ what, unit, baseline, conclave, ratio, ...verdicts }));
@@ -126,7 +126,7 @@ export function checkValue(what, value, unit, goal) {
   if (!meetsGoal({ conclave: value, goal })) reportValue(what, value, unit, goal);
 }
 
-function countResult(what, count, unit, { baseline, goal, guard = goal } = {}) {
+function countResult(what, count, unit, { baseline, goal, budget = goal } = {}) {
   return {
     what,
     unit,
@@ -134,13 +134,13 @@ function countResult(what, count, unit, { baseline, goal, guard = goal } = {}) {
     conclave: count,
     ratio: baseline === undefined ? undefined : count / baseline,
     goal,
-    guard,
+    budget,
   };
 }
 
 /**
- * Prints a count. `options` may have a `baseline`, and the upper limits `goal` and `guard`. The guard is the goal by default.
- * Throws if it has a guard, and `unit` is no count.
+ * Prints a count. `options` may have a `baseline`, and the upper limits `goal` and `budget`. The budget is the goal by default.
+ * Throws if it has a budget, and `unit` is no count.
  */
 export function reportCount(what, count, unit, options) {
   report(countResult(what, count, unit, options));
@@ -149,7 +149,7 @@ export function reportCount(what, count, unit, options) {
 /** As `reportCount`, but the count gets a row only if it is above a limit. */
 export function checkCount(what, count, unit, options) {
   const result = countResult(what, count, unit, options);
-  if (judgeGuard([result]).isBroken || !meetsGoal(result)) report(result);
+  if (judgeBudget([result]).isExceeded || !meetsGoal(result)) report(result);
 }
 
 /** Runs `baseline` and `conclave` (both options for `Side.open`) alternately and reports the medians. `conclave.pid` is the process to profile. */

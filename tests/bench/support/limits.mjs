@@ -1,5 +1,5 @@
 // Judges results. Machines differ twofold in speed, and their ratios differ too. So only two verdicts make `cargo xtask bench` fail:
-// a count above its *guard*, and a *slowdown* beside an earlier build on the same machine. A missed *goal* is only reported.
+// a count above its *budget*, and a *slowdown* beside an earlier build on the same machine. A missed *goal* is only reported.
 
 /** What can be counted. A faster machine changes none of these. */
 const COUNTS =
@@ -24,17 +24,17 @@ export function judgeGoal(runs) {
   const met = runs.filter((run) => meetsGoal(run)).length;
   return {
     text: `${isMoreBetter ? "at least" : "at most"} ${goal}`,
-    verdict: met === runs.length ? "met" : met === 0 ? "missed" : "straddled",
+    verdict: met === runs.length ? "met" : met === 0 ? "missed" : "mixed",
   };
 }
 
-/** Returns the guard of one result in words, and whether one of its `runs` breaks it. Throws if the result is no count. */
-export function judgeGuard(runs) {
-  const [{ what, unit, guard }] = runs;
-  if (guard === undefined) return null;
+/** Returns the budget of one result in words, and whether one of its `runs` exceeds it. Throws if the result is no count. */
+export function judgeBudget(runs) {
+  const [{ what, unit, budget }] = runs;
+  if (budget === undefined) return null;
   if (!COUNTS.test(unit) || TIME.test(unit))
-    throw new Error(`"${what}" cannot have a guard, because "${unit}" is no count; give it a goal`);
-  return { text: `at most ${guard}`, isBroken: !runs.every(({ conclave, ratio = conclave }) => ratio <= guard) };
+    throw new Error(`"${what}" cannot have a budget, because "${unit}" is no count; give it a goal`);
+  return { text: `at most ${budget}`, isExceeded: !runs.every(({ conclave, ratio = conclave }) => ratio <= budget) };
 }
 
 /** A sign test with a margin. Each of `turns` has the cost of the earlier build, and then that of the current one. */

@@ -70,11 +70,11 @@ export class Lockstep {
 }
 
 /**
- * Returns the trips that `count` finds. Above `guard` it counts again, and takes the fewest. On a very slow machine, a client can give
+ * Returns the trips that `count` finds. Above `budget` it counts again, and takes the fewest. On a very slow machine, a client can give
  * up on a call that is held, and repeat it. A trip that the code needs shows in every attempt.
  */
-export async function fewestTrips(guard, count) {
+export async function fewestTrips(budget, count) {
   let fewest = Infinity;
-  for (let attempt = 0; attempt < ATTEMPTS && fewest > guard; attempt += 1) fewest = Math.min(fewest, await count());
+  for (let attempt = 0; attempt < ATTEMPTS && fewest > budget; attempt += 1) fewest = Math.min(fewest, await count());
   return fewest;
 }

@@ -1,4 +1,4 @@
-// Counts what a timed request costs the shard. These counts guard the families `publish`, `query` and `streams`.
+// Counts what a timed request costs the shard. These counts have the budgets of the families `publish`, `query` and `streams`.
 
 import { reportCount } from "./figures.mjs";
 import { Connection } from "./http.mjs";
@@ -17,19 +17,20 @@ const UNITS = {
   rowsWritten: "rows written",
 };
 
-/** Runs `work` on a `CountedDeployment`, and reports each count that `guards` names. */
-export async function reportShardCosts(what, deployment, work, guards) {
+/** Runs `work` on a `CountedDeployment`, and reports each count that `budgets` names. */
+export async function reportShardCosts(what, deployment, work, budgets) {
   const rounds = [];
   while (rounds.length < ROUNDS) rounds.push((await deployment.count(work)).shards);
-  for (const [name, guard] of Object.entries(guards)) {
+  for (const [name, budget] of Object.entries(budgets)) {
     const count = median(rounds.map((round) => round[name]));
-    if (count === 0) throw new Error(`the probe sees no ${UNITS[name]} for ${what}, so their guard could not break`);
-    reportCount(what, count, UNITS[name], { guard });
+    if (count === 0)
+      throw new Error(`the probe sees no ${UNITS[name]} for ${what}, so their budget could not be exceeded`);
+    reportCount(what, count, UNITS[name], { budget });
   }
 }
 
 /** As `reportShardCosts`, for the sum of `inFlight` requests that arrive together. `next` returns the bytes of each. */
-export async function reportRequestCosts(what, deployment, { next, inFlight = 1 }, guards) {
+export async function reportRequestCosts(what, deployment, { next, inFlight = 1 }, budgets) {
   const { port, pid } = addressOf(deployment);
   const send = async (connection) => {
     expectSuccess(await connection.send(next()).finally(() => connection.close()));
@@ -42,5 +43,5 @@ export async function reportRequestCosts(what, deployment, { next, inFlight = 1 
     process.kill(pid, "SIGCONT");
     await Promise.all(answers);
   };
-  await reportShardCosts(what, deployment, work, guards);
+  await reportShardCosts(what, deployment, work, budgets);
 }

@@ -11,7 +11,7 @@ pub(super) enum Verdict {
     /// Every run met it.
     Met,
     /// Some runs met it, and some missed it.
-    Straddled,
+    Mixed,
     /// Every run missed it.
     Missed,
 }
@@ -28,11 +28,11 @@ pub(super) struct Goal {
 /// An upper limit for a count. `tests/bench/support/limits.mjs` refuses one for a time.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Guard {
-    /// The guard in words, such as "at most 3".
+pub(super) struct Budget {
+    /// The budget in words, such as "at most 3".
     pub(super) text: String,
     /// Whether the count was above it.
-    pub(super) is_broken: bool,
+    pub(super) is_exceeded: bool,
 }
 
 /// One benchmark result. Numbers stay as text, because the benchmark chooses their precision, and may give a range.
@@ -52,7 +52,7 @@ pub(super) struct Figure {
     /// It stays while it is missed.
     pub(super) goal: Option<Goal>,
     /// Only a count has one.
-    pub(super) guard: Option<Guard>,
+    pub(super) budget: Option<Budget>,
     /// Whether `--against` shows a slowdown.
     pub(super) is_slower: bool,
 }
@@ -66,7 +66,7 @@ impl Figure {
 
     /// Whether this result makes the command fail. A missed goal does not, because a slow machine can cause that.
     pub(super) fn is_regression(&self) -> bool {
-        self.is_slower || self.guard.as_ref().is_some_and(|guard| guard.is_broken)
+        self.is_slower || self.budget.as_ref().is_some_and(|budget| budget.is_exceeded)
     }
 }
 
@@ -80,8 +80,8 @@ impl fmt::Display for Figure {
         if let Some(goal) = &self.goal {
             write!(formatter, ", the goal is {}", goal.text)?;
         }
-        if let Some(guard) = &self.guard {
-            write!(formatter, ", the guard is {}", guard.text)?;
+        if let Some(budget) = &self.budget {
+            write!(formatter, ", the budget is {}", budget.text)?;
         }
         Ok(())
     }
@@ -90,14 +90,14 @@ impl fmt::Display for Figure {
 #[cfg(test)]
 pub(super) mod tests {
     use super::{
-        Verdict::{Met, Missed, Straddled},
+        Verdict::{Met, Missed, Mixed},
         *,
     };
 
-    const LINE: &str = r#"{"what":"w","unit":"u","baseline":"1","conclave":"2","ratio":"2.00","goal":{"text":"at most 1","verdict":"missed"},"guard":null,"isSlower":false}"#;
+    const LINE: &str = r#"{"what":"w","unit":"u","baseline":"1","conclave":"2","ratio":"2.00","goal":{"text":"at most 1","verdict":"missed"},"budget":null,"isSlower":false}"#;
 
-    /// A figure with a goal of 1 and a guard of 3, each only if its verdict is given.
-    pub(in crate::bench) fn figure(goal: Option<Verdict>, is_broken: Option<bool>) -> Figure {
+    /// A figure with a goal of 1 and a budget of 3, each only if its verdict is given.
+    pub(in crate::bench) fn figure(goal: Option<Verdict>, is_exceeded: Option<bool>) -> Figure {
         Figure {
             what: "w".into(),
             unit: "u".into(),
@@ -108,9 +108,9 @@ pub(super) mod tests {
                 text: "at most 1".into(),
                 verdict,
             }),
-            guard: is_broken.map(|is_broken| Guard {
+            budget: is_exceeded.map(|is_exceeded| Budget {
                 text: "at most 3".into(),
-                is_broken,
+                is_exceeded,
             }),
             is_slower: false,
         }
@@ -119,14 +119,14 @@ pub(super) mod tests {
     #[test]
     fn a_line_is_read_with_its_limits() -> anyhow::Result<()> {
         assert_eq!(Figure::read(LINE)?, figure(Some(Missed), None));
-        let guarded = LINE.replace("null", r#"{"text":"at most 3","isBroken":true}"#);
-        assert_eq!(Figure::read(&guarded)?, figure(Some(Missed), Some(true)));
+        let over = LINE.replace("null", r#"{"text":"at most 3","isExceeded":true}"#);
+        assert_eq!(Figure::read(&over)?, figure(Some(Missed), Some(true)));
         Ok(())
     }
 
     #[test]
-    fn only_a_broken_guard_or_a_slowdown_is_a_regression() {
-        for goal in [Some(Met), Some(Straddled), Some(Missed), None] {
+    fn only_an_exceeded_budget_or_a_slowdown_is_a_regression() {
+        for goal in [Some(Met), Some(Mixed), Some(Missed), None] {
             assert!(!figure(goal, None).is_regression(), "{goal:?}");
             assert!(!figure(goal, Some(false)).is_regression(), "{goal:?}");
             assert!(figure(goal, Some(true)).is_regression(), "{goal:?}");

@@ -115,7 +115,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &BenchArguments) -> anyhow::
     }
     if !regressions.is_empty() {
         println!(
-            "These rows break a guard or show a slowdown:\n\n{}",
+            "These rows exceed a budget or show a slowdown:\n\n{}",
             page::table(&regressions)
         );
     }

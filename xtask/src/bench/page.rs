@@ -4,18 +4,18 @@ use std::fmt::Write as _;
 
 use anyhow::Context as _;
 
-use super::figure::{Figure, Guard, Verdict};
+use super::figure::{Budget, Figure, Verdict};
 
 /// The figures as a Markdown table.
 pub(super) fn table(figures: &[Figure]) -> String {
     let mut text = String::from(
-        "| what | baseline | Conclave | | ratio | goal | | guard |\n|---|---|---|---|---|---|---|---|\n",
+        "| what | baseline | Conclave | | ratio | goal | | budget |\n|---|---|---|---|---|---|---|---|\n",
     );
     for figure in figures {
         let goal = figure.goal.as_ref();
         let verdict = match goal.map(|goal| goal.verdict) {
             Some(Verdict::Met) => "met",
-            Some(Verdict::Straddled) => "*straddled*",
+            Some(Verdict::Mixed) => "*met in some runs*",
             Some(Verdict::Missed) => "**missed**",
             None if figure.is_slower => "**slower**",
             None => "",
@@ -29,16 +29,16 @@ pub(super) fn table(figures: &[Figure]) -> String {
             figure.unit,
             figure.ratio,
             goal.map_or("", |goal| &goal.text),
-            figure.guard.as_ref().map(guard_cell).unwrap_or_default(),
+            figure.budget.as_ref().map(budget_cell).unwrap_or_default(),
         );
     }
     text
 }
 
-/// A guard that holds gets no verdict, so that "met" in a row always means its goal.
-fn guard_cell(Guard { text, is_broken }: &Guard) -> String {
-    if *is_broken {
-        format!("{text}, **broken**")
+/// A budget that holds gets no verdict, so that "met" in a row always means its goal.
+fn budget_cell(Budget { text, is_exceeded }: &Budget) -> String {
+    if *is_exceeded {
+        format!("{text}, **exceeded**")
     } else {
         text.clone()
     }
@@ -59,21 +59,21 @@ pub(super) fn replace(page: &str, family: &str, section: &str) -> anyhow::Result
 #[cfg(test)]
 mod tests {
     use super::{
-        Verdict::{Met, Missed, Straddled},
+        Verdict::{Met, Missed, Mixed},
         *,
     };
     use crate::bench::figure::tests::figure;
 
     #[test]
-    fn a_row_shows_both_limits_and_a_guard_that_holds_hides_no_missed_goal() {
-        for (goal, guard, cells) in [
+    fn a_row_shows_both_limits_and_a_budget_that_holds_hides_no_missed_goal() {
+        for (goal, budget, cells) in [
             (Some(Missed), Some(false), "at most 1 | **missed** | at most 3"),
-            (None, Some(true), " |  | at most 3, **broken**"),
-            (Some(Straddled), None, "at most 1 | *straddled* | "),
+            (None, Some(true), " |  | at most 3, **exceeded**"),
+            (Some(Mixed), None, "at most 1 | *met in some runs* | "),
             (Some(Met), None, "at most 1 | met | "),
         ] {
             let row = format!("| w | 1 | 2 | u | 2.00 | {cells} |");
-            assert_eq!(table(&[figure(goal, guard)]).lines().last(), Some(row.as_str()));
+            assert_eq!(table(&[figure(goal, budget)]).lines().last(), Some(row.as_str()));
         }
     }
 
