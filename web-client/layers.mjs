@@ -1,5 +1,6 @@
 // Who may import whom in @conclave/client, as rules for dependency-cruiser. `npm run lint` checks them.
-// Imports of types count too.
+// Imports of types count too. `CORE` and `FEATURES` say what each folder of ts/ is for. The loose files there are the
+// entry points, and the scripts beside the wasm module.
 
 import fs from "node:fs";
 
@@ -23,12 +24,31 @@ const RULES_LIBRARIES = {
 };
 
 /** The folders that an app downloads with `Endpoint`. */
-const CORE = ["rules", "time", "backend", "wasm", "hosts", "deployment", "owner", "tabs", "endpoint"];
+const CORE = [
+  "rules", // Errors, events, the log, and what a post means and shows, all without I/O. Start at types.ts.
+  "time", // Timers and clocks. Start at timer.ts.
+  "backend", // The client of the Backend API, with its transport. Start at backend.ts.
+  "wasm", // Finds and loads the wasm module. Start at source.ts.
+  "hosts", // The database, locks and stored key, in a browser, in Node and in a Durable Object. Start at host.ts.
+  "deployment", // Asks an address which deployment it is, and who is logged in. Start at deployment.ts.
+  "owner", // Runs the wasm module for one store. Start at local_endpoint.ts.
+  "tabs", // Elects the store's owner, and carries calls and events between it and each tab. Start at tab_client.ts.
+  "endpoint", // The public class, with its opening, sends, histories and files. Start at endpoint.ts.
+];
 
 /** The folders that an app downloads only with another entry point. */
-export const FEATURES = ["users", "conversations", "evidence", "notifications", "agents", "app", "react", "cloudflare"];
+export const FEATURES = [
+  "users", // Looks up a user's devices, and checks whether a post's device is retired or suspended. Start at judge.ts.
+  "conversations", // Shows one conversation, and lists them all. Start at view.ts.
+  "evidence", // Checks the export of a conversation, and says whether it can mislead. Start at check.ts.
+  "notifications", // Handles a push in a service worker, and shows the notification. Start at visit.ts.
+  "agents", // The loop in which an agent answers messages. Start at server.ts.
+  "app", // Builds the features' parts for one endpoint, and has their public functions. Start at parts.ts.
+  "react", // The provider, the hooks, <Chat> and <ConversationList>. Start at provider.tsx.
+  "cloudflare", // Runs an agent in a Durable Object. Start at agent_object.ts.
+];
 
-/** All folders, lowest first. Each imports only from those before it. ARCHITECTURE.md says what each is for. */
+/** All folders, lowest first. Each imports only from those before it. */
 const LAYERS = [...CORE, ...FEATURES];
 
 const CORE_ENTRY_POINTS = `${TS}(index|node|worker|conclave_worker|backend)\\.ts$`;
