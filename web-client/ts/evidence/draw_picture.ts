@@ -1,6 +1,6 @@
 /**
  * A picture must not show a member one thing and the reader of a report another. An `<img>` would: it moves, and the page's colour shines
- * through it. So the chat and the report both draw a picture with this function (decision 0095).
+ * through it. So the chat and the report both draw a picture with this function (decision 0094).
  */
 import { bytesOf } from "../rules/content/file_label.js";
 import { checkPicture, type PictureCheck } from "../rules/content/picture.js";

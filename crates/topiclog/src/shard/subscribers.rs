@@ -3,7 +3,7 @@
 //! Registrations are kept only in memory. After hibernation or a restart, a shard still has its streams, but only a filter
 //! of their topics. A publish then asks the matching streams to register again, and each session catches up from the
 //! heads it gets back. Recovery asks all streams, because the shard may have stored envelopes without pushing them
-//! (docs/decisions/0003-stream-registration.md).
+//! (docs/decisions/0012-streams-on-the-wire.md).
 
 use std::{
     cell::RefCell,

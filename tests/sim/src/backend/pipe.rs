@@ -48,7 +48,7 @@ impl Pipe {
         let fate = if world.strikes(Fault::Stream) {
             match world.random.below(8) {
                 // A socket is reliable until it breaks. Only pushes are dropped, repeated or reordered, because a
-                // session must treat them as hints (docs/decisions/0003-stream-registration.md).
+                // session must treat them as hints (docs/decisions/0012-streams-on-the-wire.md).
                 0 => {
                     self.close();
                     return;

@@ -1,4 +1,4 @@
-//! Lends a stream's connections to the publishes of the same client (docs/decisions/0058-a-cheaper-backend.md).
+//! Lends a stream's connections to the publishes of the same client (docs/decisions/0012-streams-on-the-wire.md).
 
 use std::{fmt, pin::pin, rc::Weak};
 
