@@ -24,6 +24,7 @@ import http from "node:http";
 import path from "node:path";
 import { json } from "node:stream/consumers";
 import { temporaryFolder } from "./deployment.mjs";
+import { statOf } from "./stat.mjs";
 import { until } from "./until.mjs";
 
 /** The defaults of the paid plan. The starter asks for more CPU time, but an app's own Worker may not. */
@@ -32,8 +33,6 @@ export const CLOUDFLARE = { cpuMs: 30_000, memoryBytes: 128e6, depth: 16, subreq
 const NOTHING = { cpuMs: 0, memoryBytes: 0, depth: 0, subrequests: 0, rowBytes: 0 };
 const NO_SUMS = { totalCpuMs: 0, rowsRead: 0, rowsWritten: 0, events: 0 };
 const LOOK_MS = 100;
-/** The kernel's unit of a thread's time. */
-const TICK_MS = 10;
 
 /**
  * @typedef {keyof typeof CLOUDFLARE} Limit
@@ -151,10 +150,5 @@ function ask(socketPath, path) {
 }
 
 function threadCpuMs(/** @type {number} */ pid) {
-  try {
-    const fields = fs.readFileSync(`/proc/${pid}/task/${pid}/stat`, "latin1").split(") ")[1].split(" ");
-    return (Number(fields[11]) + Number(fields[12])) * TICK_MS;
-  } catch {
-    return 0;
-  }
+  return statOf(`/proc/${pid}/task/${pid}`)?.cpuMs ?? 0;
 }

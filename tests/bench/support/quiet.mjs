@@ -4,7 +4,7 @@ import fs from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { until } from "../../support/until.mjs";
 import { cpuMs } from "./cpu.mjs";
-import { statOf } from "./stat.mjs";
+import { statOf } from "../../support/stat.mjs";
 
 /** Quiet processes use at most `QUIET_CPU_MS` in `QUIET_MS`. */
 const QUIET_MS = 150;
@@ -34,7 +34,8 @@ async function isQuiet() {
   const usedMs = () => pids.reduce((sum, pid) => sum + cpuMs(pid), 0);
   const beforeMs = usedMs();
   await sleep(QUIET_MS);
-  return !pids.some(hasWork) && usedMs() - beforeMs <= QUIET_CPU_MS;
+  const hasSameProcesses = descendantsOf(String(process.pid)).join() === pids.join();
+  return hasSameProcesses && !pids.some(hasWork) && usedMs() - beforeMs <= QUIET_CPU_MS;
 }
 
 /** Resolves when all processes that this one has started are quiet. Rejects after two minutes. */
