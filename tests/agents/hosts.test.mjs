@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { after, afterEach, before, test } from "node:test";
+import { nodeFileTrace } from "@vercel/nft";
 import { temporaryFolder } from "../support/deployment.mjs";
 import { Machine } from "../support/machine.mjs";
 import { tool } from "../support/project.mjs";
@@ -48,6 +49,15 @@ for (const [format, file, place] of [
     assert.equal(await node(alone, "node_modules/@conclave/client/dist/conclave_web_client_bg.wasm"), "open");
   });
 }
+
+test("a server opens an endpoint with only the files that Nuxt's tracer finds", async (t) => {
+  machine.project.write("opens.js", OPENS);
+  const { fileList } = await nodeFileTrace([machine.file("opens.js")], { base: machine.project.path });
+  const deployed = temporaryFolder();
+  t.after(deployed.remove);
+  for (const file of fileList) fs.cpSync(machine.file(file), path.join(deployed.path, file));
+  assert.equal(await node(path.join(deployed.path, "opens.js")), "open");
+});
 
 test("everything works when the globals are those of another realm, as under Vitest with jsdom", async () => {
   machine.project.write(

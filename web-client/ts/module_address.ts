@@ -3,8 +3,10 @@
  * address relative to this file is right wherever the two are copied together.
  */
 
-// Bundlers look for this literal form.
-const besideScript = (): string => new URL("./conclave_web_client_bg.wasm", import.meta.url).href;
+// Bundlers look for this literal form. `@vercel/nft`, which chooses the files of a Nuxt server, overlooks it in a short arrow function.
+function besideScript(): string {
+  return new URL("./conclave_web_client_bg.wasm", import.meta.url).href;
+}
 
 /** Up to Vite 7, the dev server bundles a package's scripts into this folder, and leaves its other files where they are installed. */
 const VITE_CACHE = "/node_modules/.vite/deps/";
