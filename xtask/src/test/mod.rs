@@ -25,14 +25,17 @@ use crate::{
     cli::{Layer, TestArguments},
     sim::mutants,
     threads::side_by_side,
-    tools::Tools,
+    tools::{Tools, browsers::Browser},
     workspace::Workspace,
 };
 
 /// Runs every chosen test, even after a failure, and returns whether all passed.
 /// Fails before any test if the scale is invalid, or the test files cannot be listed.
 pub(crate) fn run(workspace: &Workspace, arguments: &TestArguments) -> anyhow::Result<bool> {
-    let plan = Plan::new(arguments);
+    let mut plan = Plan::new(arguments);
+    if !Browser::Chromium.is_obtainable() {
+        plan = plan.without_chromium();
+    }
     if arguments.no_run {
         return build_only(workspace, &plan).map(|()| true);
     }
@@ -57,7 +60,7 @@ pub(crate) fn run(workspace: &Workspace, arguments: &TestArguments) -> anyhow::R
         files.retain(|file| ready.serves(file));
         node::run(workspace, &ready, &files, plan.filter(), scale, &summary);
     }
-    print!("{}", summary.text(plan.left_out()));
+    print!("{}", summary.text(plan.left_out().as_deref()));
     Ok(summary.is_success())
 }
 

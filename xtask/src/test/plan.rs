@@ -64,12 +64,15 @@ const WAITING: &[&str] = &[
 /// The files of [`Queue::Background`].
 const BACKGROUND: &[&str] = &["agents/planted_mistakes", "agents/simulated_year"];
 
-/// The files that mean nothing on quick builds: one has the size guards, and in the other wrangler makes release builds.
+/// The files that mean nothing on quick builds: one has the size budgets, and in the other wrangler makes release builds.
 const RELEASE_ONLY: &[&str] = &["platform/size", "platform/wrangler"];
 
 const QUICK_LEAVES_OUT: &str = "That was the quick run. `cargo xtask test --all` tests release builds, and adds the other crates, more seeds,\n\
     the other tests in workerd, Chromium and Node, Firefox, WebKit, third-party clients, XMTP's SDK, Bun, Deno and the packed release.\n\
     `cargo xtask lint` checks formatting, types, lints and documents.";
+
+const NO_CHROMIUM: &str =
+    "SKIPPED: the tests in a browser. Install Chromium or Chrome, or name its program in CONCLAVE_CHROMIUM.";
 
 const FILE_SUFFIX: &str = ".test.mjs";
 
@@ -165,6 +168,14 @@ impl Plan {
         }
     }
 
+    /// The quick run must work with Rust and Node alone, so it drops its tests in a browser. Any other run keeps them, and fails.
+    pub(super) fn without_chromium(mut self) -> Self {
+        if self.scope == Scope::Quick {
+            self.layers.retain(|layer| *layer != Layer::Browser);
+        }
+        self
+    }
+
     pub(super) fn has(&self, layer: Layer) -> bool {
         self.layers.contains(&layer)
     }
@@ -196,8 +207,12 @@ impl Plan {
     }
 
     /// Tells the reader what did not run.
-    pub(super) fn left_out(&self) -> Option<&'static str> {
-        (self.scope == Scope::Quick).then_some(QUICK_LEAVES_OUT)
+    pub(super) fn left_out(&self) -> Option<String> {
+        match self.scope {
+            Scope::All => None,
+            Scope::Quick if self.has(Layer::Browser) => Some(QUICK_LEAVES_OUT.to_owned()),
+            Scope::Quick => Some(format!("{QUICK_LEAVES_OUT}\n\n{NO_CHROMIUM}")),
+        }
     }
 
     /// The chosen files, in the order in which they start.
@@ -254,6 +269,17 @@ mod tests {
         assert_eq!(names("browser"), names("browser --all"));
         assert!(!plan("browser").is_debug());
         assert!(plan("browser --debug").is_debug() && plan("").is_debug());
+    }
+
+    #[test]
+    fn without_chromium_only_the_quick_run_skips_the_browser_and_it_says_so() {
+        let says_so = |plan: &Plan| plan.left_out().is_some_and(|text| text.contains("SKIPPED"));
+        let quick = plan("").without_chromium();
+        assert!(!quick.has(Layer::Browser) && quick.has(Layer::Agents));
+        assert!(says_so(&quick) && !says_so(&plan("")));
+        for words in ["--all", "browser", "--filter reload"] {
+            assert!(plan(words).without_chromium().has(Layer::Browser), "{words}");
+        }
     }
 
     #[test]
