@@ -8,7 +8,7 @@ use crate::{
     cli::Part,
     progress,
     threads::side_by_side,
-    tools::{Tools, install_component},
+    tools::{Tools, install_component, install_target},
     workspace::Workspace,
 };
 
@@ -23,6 +23,9 @@ const TYPED_PROJECTS: &[&str] = &[
     "xtask/scripts/tsconfig.json",
 ];
 
+const MACOS: &str = "aarch64-apple-darwin";
+const WINDOWS: &str = "x86_64-pc-windows-msvc";
+
 /// A command that must succeed, with its name for the reader.
 type Check = (&'static str, Command);
 
@@ -30,6 +33,8 @@ type Check = (&'static str, Command);
 pub(crate) fn run(workspace: &Workspace) -> anyhow::Result<()> {
     install_component(workspace, "rustfmt")?;
     install_component(workspace, "clippy")?;
+    install_target(workspace, MACOS)?;
+    install_target(workspace, WINDOWS)?;
     let tools = Tools::ready(workspace)?;
     // The types of the wasm module come from its build.
     let quick = Options {
@@ -52,7 +57,23 @@ fn checks_of_rust(workspace: &Workspace) -> Vec<Check> {
     vec![
         ("formatting, which `cargo fmt --all` corrects", rustfmt),
         ("clippy", clippy(workspace)),
+        (
+            "xtask and the gateway for macOS",
+            type_check(workspace, MACOS, &["xtask-launcher", "xtask", "conclave-gateway"]),
+        ),
+        (
+            "the launcher for Windows",
+            type_check(workspace, WINDOWS, &["xtask-launcher"]),
+        ),
     ]
+}
+
+/// Links nothing, so it needs no SDK of `target`. It leaves out the gateway's TLS, whose library has parts in C.
+fn type_check(workspace: &Workspace, target: &str, packages: &[&str]) -> Command {
+    let mut cargo = workspace.cargo();
+    cargo.args(["check", "--quiet", "--no-default-features", "--target", target]);
+    cargo.args(packages.iter().map(|package| format!("--package={package}")));
+    cargo
 }
 
 /// Fails if an npm package is missing.

@@ -2,54 +2,24 @@
 //!
 //! xtask cannot print anything during the minute in which it is compiled. This crate has no dependencies, so it starts at once.
 
-use std::{
-    env, io,
-    os::unix::process::CommandExt as _,
-    process::{Command, ExitCode},
-    sync::mpsc::{self, Receiver, RecvTimeoutError},
-    thread,
-    time::{Duration, Instant},
-};
+#[cfg(unix)]
+mod unix;
 
-const ANNOUNCEMENT: &str = "Compiling xtask, the build tool of this project: about a minute on two cores.\n\
-    The first `cargo xtask dev` then builds the backend, the client and the site: 3 to 5 more minutes.\n\
-    Later starts take seconds.";
+use std::process::ExitCode;
 
-/// How long cargo may take to find that xtask is up to date, before the wait is reported.
-const FIRST_REPORT_AFTER: Duration = Duration::from_secs(3);
-/// The time between later reports.
-const REPORT_EVERY: Duration = Duration::from_secs(20);
-
+#[cfg(unix)]
 fn main() -> ExitCode {
-    if let Err(error) = launch() {
+    if let Err(error) = unix::launch() {
         eprintln!("error: xtask cannot be started: {error}");
     }
     ExitCode::FAILURE
 }
 
-/// Replaces this process with xtask. Returns only on failure.
-fn launch() -> io::Result<()> {
-    let xtask = env::current_exe()?.with_file_name("xtask");
-    if !xtask.exists() {
-        eprintln!("{ANNOUNCEMENT}");
-    }
-    let (compiling, done) = mpsc::channel();
-    thread::spawn(move || report_until(&done));
-    let status = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
-        .args(["build", "--quiet", "--package", "xtask"])
-        .status()?;
-    drop(compiling);
-    if !status.success() {
-        return Err(io::Error::other(format!("cargo build failed ({status})")));
-    }
-    Err(Command::new(xtask).args(env::args_os().skip(1)).exec())
-}
-
-fn report_until(done: &Receiver<()>) {
-    let start = Instant::now();
-    let mut wait = FIRST_REPORT_AFTER;
-    while done.recv_timeout(wait) == Err(RecvTimeoutError::Timeout) {
-        eprintln!("[{:6.1} s] compiling xtask", start.elapsed().as_secs_f64());
-        wait = REPORT_EVERY;
-    }
+/// xtask needs process groups and signals, so it would fail to compile, with errors that give no advice.
+#[cfg(not(unix))]
+fn main() -> ExitCode {
+    eprintln!(
+        "Conclave does not build on Windows. Clone and build it in WSL: https://learn.microsoft.com/windows/wsl/install"
+    );
+    ExitCode::FAILURE
 }

@@ -14,7 +14,7 @@ use std::{path::PathBuf, process::Command};
 
 use node::Node;
 use npm::Packages;
-pub(crate) use rust::install_component;
+pub(crate) use rust::{install_component, install_target};
 
 use crate::{lock, workspace::Workspace};
 
@@ -73,7 +73,7 @@ impl Tools {
     fn with(workspace: &Workspace, packages: Packages) -> anyhow::Result<Self> {
         // A second npm would delete the files that the first is unpacking.
         let _turn = lock::wait_for(workspace, "installation")?;
-        rust::install_target(workspace)?;
+        install_target(workspace, WASM_TARGET)?;
         npm::install(workspace, packages)?;
         Ok(Self {
             root: workspace.root().to_owned(),

@@ -1,4 +1,4 @@
-//! Installs missing parts of the Rust toolchain: the wasm32 target, rustfmt and clippy.
+//! Installs missing parts of the Rust toolchain: targets, rustfmt and clippy.
 
 use std::{fs, process::Command};
 
@@ -8,12 +8,12 @@ use crate::{children, lock, progress, workspace::Workspace};
 /// The required rustup components, each with the cargo command it provides.
 const COMPONENTS: &[(&str, &str)] = &[("rustfmt", "fmt"), ("clippy", "clippy")];
 
-/// Adds the wasm32 target if the toolchain lacks it. Fails if rustup cannot add it.
-pub(super) fn install_target(workspace: &Workspace) -> anyhow::Result<()> {
-    if has_target(workspace) {
+/// Adds a target if the toolchain lacks it. Fails if rustup cannot add it.
+pub(crate) fn install_target(workspace: &Workspace, target: &str) -> anyhow::Result<()> {
+    if has_target(workspace, target) {
         return Ok(());
     }
-    add(workspace, "target", WASM_TARGET)
+    add(workspace, "target", target)
 }
 
 /// Adds one of [`COMPONENTS`] if the toolchain lacks it. Fails if rustup cannot add it.
@@ -28,7 +28,7 @@ pub(crate) fn install_component(workspace: &Workspace, name: &str) -> anyhow::Re
 
 /// Reports whether the target and components are installed.
 pub(super) fn survey(workspace: &Workspace) -> Vec<Found> {
-    let there = has_target(workspace);
+    let there = has_target(workspace, WASM_TARGET);
     let target = Found {
         name: "rust target",
         wanted: WASM_TARGET.to_owned(),
@@ -70,10 +70,10 @@ fn has_command(workspace: &Workspace, command: &str) -> bool {
 }
 
 /// Looks for the target's standard library directly, because it may not have been installed with rustup.
-fn has_target(workspace: &Workspace) -> bool {
+fn has_target(workspace: &Workspace, target: &str) -> bool {
     let mut rustc = Command::new("rustc");
     rustc
-        .args(["--print", "target-libdir", "--target", WASM_TARGET])
+        .args(["--print", "target-libdir", "--target", target])
         .current_dir(workspace.root());
     let Some(folder) = children::output(&mut rustc) else {
         return false;
