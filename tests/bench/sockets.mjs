@@ -1,5 +1,6 @@
 // `cargo xtask bench sockets`: what a post of four members costs the backend, on WebSockets and over HTTP, and the first
 // publish after a shard has slept. The clients are Node's WebSockets, which offer compression as browsers do.
+// With `--against`, it only compares the post with that of an earlier Worker.
 
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
@@ -13,8 +14,10 @@ import { Connection, post as httpRequest } from "./support/http.mjs";
 import { reportPrice } from "./support/price.mjs";
 import { expectSuccess } from "./support/requests.mjs";
 import { cpuMs } from "./support/cpu.mjs";
-import { TURNS, TURN_MS, WARM_UP_MS, isQuick, repeatNearGoal, reportTurns } from "./support/figures.mjs";
+import { TURNS, TURN_MS, WARM_UP_MS, chosenParts, isQuick, repeatNearGoal, reportTurns } from "./support/figures.mjs";
 import { startBaseline } from "./support/baseline.mjs";
+import { BUILDS, inTurns, isComparison, reportBuilds } from "./support/builds.mjs";
+import { COMPARED_TURNS } from "./support/limits.mjs";
 import { RAISED_LIMITS, addressOf, median } from "./support/load.mjs";
 import { profile } from "./support/profile.mjs";
 
@@ -29,6 +32,7 @@ const POST = [
   [1, 1, 1, 1],
   [1, 0, 0, 0],
 ];
+const POST_WORK = "the backend's work for a post of 4 members";
 const IDLE_STREAMS = 300;
 const TOPICS_A_STREAM = 10;
 /** The runtime lets an object sleep after ten seconds. */
@@ -106,6 +110,15 @@ async function conclaveMember(deployment, groups, headers = {}) {
   return { publish, publishOverHttp, close: () => [member, connection].forEach((one) => one?.close()) };
 }
 
+/** The four members of one conversation, as they publish on their sockets and over HTTP. */
+async function conclaveMembers(deployment) {
+  const group = groupId();
+  const onSockets = [];
+  for (const name of ["alice", "bob", "carol", "dave"])
+    onSockets.push(await conclaveMember(deployment, [group], (await registerAgent(deployment.url, name)).headers));
+  return { onSockets, overHttp: onSockets.map((member) => ({ publish: member.publishOverHttp })) };
+}
+
 /** Posts for `milliseconds`. Returns the CPU time of the process `pid` for a post. */
 async function post(members, pid, milliseconds) {
   const end = performance.now() + milliseconds;
@@ -118,16 +131,10 @@ async function post(members, pid, milliseconds) {
 
 /** Returns the CPU time of a post, on sockets and over HTTP. */
 async function measurePosts(deployment, baseline) {
-  const what = "the backend's work for a post of 4 members on WebSockets";
-  const group = groupId();
-  const ours = [];
-  const theirs = [];
+  const what = `${POST_WORK} on WebSockets`;
   const { pid } = addressOf(deployment);
-  for (const name of ["alice", "bob", "carol", "dave"]) {
-    ours.push(await conclaveMember(deployment, [group], (await registerAgent(deployment.url, name)).headers));
-    theirs.push(await baselineMember(baseline));
-  }
-  const overHttp = ours.map((member) => ({ publish: member.publishOverHttp }));
+  const { onSockets: ours, overHttp } = await conclaveMembers(deployment);
+  const theirs = await Promise.all(ours.map(() => baselineMember(baseline)));
   const turn = async (ms) => [
     await post(theirs, baseline.pid, ms),
     await post(ours, pid, ms),
@@ -140,7 +147,7 @@ async function measurePosts(deployment, baseline) {
     while (turns.length < TURNS) turns.push(await turn(2 * TURN_MS));
     reportTurns(what, turns, "ms of CPU", 1.8);
     reportTurns(
-      "the backend's work for a post of 4 members by HTTP (baseline: one on WebSockets)",
+      `${POST_WORK} by HTTP (baseline: one on WebSockets)`,
       turns.map((one) => one.slice(1)),
       "ms of CPU",
     );
@@ -177,15 +184,41 @@ async function measureWaking(deployment) {
   );
 }
 
-const deployment = await Deployment.start({ shards: 1, direct: true, variables });
-const baseline = await startBaseline("relay");
-let socketsMs, httpMs;
-try {
-  [socketsMs, httpMs] = await measurePosts(deployment, baseline);
-  await repeatNearGoal(() => measureWaking(deployment));
-} finally {
-  await Promise.all([deployment.stop(), baseline.stop()]);
+const deploy = (worker) => Deployment.start({ shards: 1, direct: true, variables, worker });
+
+async function measureThisBuild() {
+  const deployment = await deploy();
+  const baseline = await startBaseline("relay");
+  let socketsMs, httpMs;
+  try {
+    [socketsMs, httpMs] = await measurePosts(deployment, baseline);
+    await repeatNearGoal(() => measureWaking(deployment));
+  } finally {
+    await Promise.all([deployment.stop(), baseline.stop()]);
+  }
+  // Only the test build counts events and rows.
+  await reportPrice("on WebSockets", socketsMs, variables);
+  await reportPrice("over HTTP", httpMs, { ...variables, ...CALLS_OVER_HTTP });
 }
-// Only the test build counts events and rows.
-await reportPrice("on WebSockets", socketsMs, variables);
-await reportPrice("over HTTP", httpMs, { ...variables, ...CALLS_OVER_HTTP });
+
+async function compareBuilds() {
+  await using running = new AsyncDisposableStack();
+  const sides = [];
+  for (const { worker } of BUILDS) {
+    const deployment = running.adopt(await deploy(worker), (started) => started.stop());
+    sides.push({ pid: addressOf(deployment).pid, ...(await conclaveMembers(deployment)) });
+  }
+  for (const [way, words] of [
+    ["onSockets", "on WebSockets"],
+    ["overHttp", "by HTTP"],
+  ]) {
+    const postFor = (ms) => (side) => post(side[way], side.pid, ms);
+    await inTurns(4, sides, postFor(WARM_UP_MS));
+    const turns = await inTurns(isQuick ? 1 : COMPARED_TURNS, sides, postFor(6 * TURN_MS));
+    reportBuilds(`${POST_WORK} ${words}`, turns, (ms) => ms, "ms of CPU");
+  }
+  for (const member of sides.flatMap(({ onSockets }) => onSockets)) member.close();
+}
+
+if (!isComparison) await measureThisBuild();
+else if (chosenParts(["backend"]).length > 0) await compareBuilds();

@@ -296,7 +296,7 @@ pub(crate) enum Family {
     cargo xtask bench                        every family, written to docs/benchmarks.md\n  \
     cargo xtask bench publish query          only these two\n  \
     cargo xtask bench publish --quick        a shorter run, printed only\n  \
-    cargo xtask bench --against HEAD~3       this client and an earlier one, in Chromium\n\n\
+    cargo xtask bench --against HEAD~3       this client and backend beside earlier ones\n\n\
     A time is compared with a baseline, in turns. It may miss its goal on a slow machine, so only counts have budgets.\n\
     Fails only if a count exceeds its budget, or if --against shows a slowdown.\n\
     With CONCLAVE_BENCH_PARTS, the results are only printed.")]
@@ -307,8 +307,8 @@ pub(crate) struct BenchArguments {
     /// Do a short run and only print the results.
     #[arg(long)]
     pub(crate) quick: bool,
-    /// Compare the client with that of this commit, in Chromium. Its build is kept in target/against.
-    /// `CONCLAVE_BENCH_PARTS` selects some of: start,post,counts,visit.
+    /// Compare the client, in Chromium, and the backend with those of this commit. Its builds are kept in target/against.
+    /// `CONCLAVE_BENCH_PARTS` selects some of: start,post,counts,visit,backend.
     #[arg(long, value_name = "COMMIT", conflicts_with = "families")]
     pub(crate) against: Option<String>,
 }

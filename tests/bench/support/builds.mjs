@@ -1,4 +1,4 @@
-// The builds that a benchmark runs: this checkout's, and with `--against FOLDER` an earlier one. The folder is an unpacked client package.
+// The builds that a benchmark runs: this checkout's, and with `--against FOLDER` an earlier one. Like `target`, the folder has `worker` and `client-package`.
 // `cargo xtask bench --against COMMIT` makes it.
 
 import fs from "node:fs";
@@ -11,11 +11,16 @@ import { median } from "./load.mjs";
 const { against } = parseArgs({ options: { against: { type: "string" }, quick: { type: "boolean" } } }).values;
 
 export const isComparison = against !== undefined;
-if (isComparison && !fs.existsSync(path.join(against, "dist")))
-  throw new Error(`${against} is no built client package`);
 
-export const CURRENT = { name: "current", client: path.join(root, "target/client-package") };
-export const BUILDS = isComparison ? [{ name: "earlier", client: path.resolve(against) }, CURRENT] : [CURRENT];
+const buildIn = (name, folder) => ({
+  name,
+  client: path.resolve(folder, "client-package"),
+  worker: path.resolve(folder, "worker"),
+});
+
+export const CURRENT = buildIn("current", path.join(root, "target"));
+export const BUILDS = isComparison ? [buildIn("earlier", against), CURRENT] : [CURRENT];
+if (isComparison && !fs.existsSync(BUILDS[0].client)) throw new Error(`${against} has no built client package`);
 
 /**
  * Runs `measure(side, isLast)` for each of `sides`, `count` times. Returns each turn's results, in the order of `sides`.

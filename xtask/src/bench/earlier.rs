@@ -1,7 +1,7 @@
-//! Builds the client package of an earlier commit, for `--against`.
+//! Builds the Worker and the client of an earlier commit, for `--against`.
 //!
 //! The steps of a build change over time, so the commit is exported and built by its own xtask. That takes minutes, so the
-//! package stays in `target/against/COMMIT`.
+//! builds stay in `target/against/COMMIT`.
 
 use std::{path::PathBuf, process::Command};
 
@@ -10,17 +10,20 @@ use fs_err as fs;
 
 use crate::{children, lock, progress, workspace::Workspace};
 
-/// A commit whose client package is built.
+/// The folders that are kept of the commit's `target`.
+const KEPT: [&str; 2] = ["worker", "client-package"];
+
+/// A commit whose Worker and client are built.
 #[derive(Debug)]
 pub(super) struct EarlierBuild {
     /// The commit's full hash.
     pub(super) commit: String,
-    /// The unpacked package.
-    pub(super) client: PathBuf,
+    /// It has the folders of [`KEPT`].
+    pub(super) folder: PathBuf,
 }
 
 impl EarlierBuild {
-    /// Builds the commit that `revision` names, unless its package is kept. Fails if git does not know it, or its build fails.
+    /// Builds the commit that `revision` names, unless its builds are kept. Fails if git does not know it, or its build fails.
     pub(super) fn of(workspace: &Workspace, revision: &str) -> anyhow::Result<Self> {
         let commit = children::output(
             git(workspace)
@@ -30,26 +33,26 @@ impl EarlierBuild {
         .with_context(|| {
             format!("git finds no commit `{revision}` in this clone; check the name, or fetch it")
         })?;
-        let client = workspace
-            .target()
-            .join("against")
-            .join(&commit)
-            .join("client-package");
-        let earlier = Self { commit, client };
+        let folder = workspace.target().join("against").join(&commit);
+        let earlier = Self { commit, folder };
         let _turn = lock::wait_for(workspace, "comparison")?;
-        if !earlier.client.exists() {
+        if earlier.missing().next().is_some() {
             progress::step(format_args!(
-                "building the client of {revision}; this takes several minutes, once"
+                "building {revision}; this takes several minutes, once"
             ));
             earlier.build(workspace)?;
         }
-        progress::step(format_args!("comparing with {}", earlier.client.display()));
+        progress::step(format_args!("comparing with {}", earlier.folder.display()));
         Ok(earlier)
+    }
+
+    fn missing(&self) -> impl Iterator<Item = &'static str> {
+        KEPT.into_iter().filter(|name| !self.folder.join(name).exists())
     }
 
     fn build(&self, workspace: &Workspace) -> anyhow::Result<()> {
         // A failed build leaves this folder, so the next one does not compile everything again.
-        let source = self.client.with_file_name("source");
+        let source = self.folder.join("source");
         let archive = source.join("source.tar");
         let target = source.join("target");
         fs::create_dir_all(&source)?;
@@ -68,11 +71,13 @@ impl EarlierBuild {
             "the build of the earlier commit",
             workspace
                 .cargo()
-                .args(["xtask", "build", "client"])
+                .args(["xtask", "build", "worker", "client"])
                 .current_dir(&source)
                 .env("CARGO_TARGET_DIR", &target),
         )?;
-        fs::rename(target.join("client-package"), &self.client)?;
+        for name in self.missing() {
+            fs::rename(target.join(name), self.folder.join(name))?;
+        }
         Ok(fs::remove_dir_all(source)?)
     }
 }

@@ -37,7 +37,7 @@ const PAGE: &str = "docs/benchmarks.md";
 
 impl Family {
     /// The families whose scripts take `--against`.
-    const COMPARABLE: &[Self] = &[Self::Browser];
+    const COMPARABLE: &[Self] = &[Self::Browser, Self::Sockets];
 
     /// Returns the name of the family's script and table.
     fn name(self) -> &'static str {
@@ -142,7 +142,7 @@ fn measure(
         command.env(Browser::Chromium.variable(), Browser::Chromium.find_or_install()?);
     }
     if let Some(earlier) = earlier {
-        command.arg("--against").arg(&earlier.client);
+        command.arg("--against").arg(&earlier.folder);
     }
     command.args(quick.then_some("--quick")).stdout(Stdio::piped());
     let mut running = children::start(&mut command)?;
