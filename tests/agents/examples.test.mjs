@@ -12,6 +12,7 @@ import { temporaryFolder } from "../support/deployment.mjs";
 import { groupId, privateMessage } from "../support/envelopes.mjs";
 import { connect, REVISIONS } from "../support/mcp.mjs";
 import { PYTHON, root, tool } from "../support/project.mjs";
+import { until } from "../support/until.mjs";
 
 const [TARBALL] = fs.globSync(path.join(root, "target/npm-agent/*.tgz"));
 
@@ -156,5 +157,24 @@ test("the tutorial leads to an answering agent", async () => {
     const talker = machine.spawn(["sh", "-ec", talking]);
     assert.equal(await talker.ended, 0, talker.stderr);
     assert.equal(talker.lines.at(-1), "agent:shouter: HELLO THERE");
+  });
+});
+
+test("an ordinary gRPC-Web client publishes to a topic, and gets its stored and its live envelopes", async () => {
+  const folder = "examples/grpc-web";
+  for (const name of ["package.json", "buf.gen.yaml", "follow.js"])
+    machine.project.write(`${folder}/${name}`, read(`${folder}/${name}`));
+  fs.cpSync(path.join(root, "proto"), machine.file("proto"), { recursive: true });
+  fs.symlinkSync(path.join(root, "node_modules"), machine.file(`${folder}/node_modules`));
+
+  const greetings = (run, count) =>
+    until(`${count} greetings`, () => {
+      const lines = run.lines.filter((line) => /^\d+n Hello at/.test(line));
+      return lines.length === count && lines;
+    });
+  await whileRunning(`cd ${folder} && npm start`, [], async (first) => {
+    await greetings(first, 1);
+    const second = machine.spawn([process.execPath, `${folder}/follow.js`]);
+    assert.deepEqual(await greetings(second, 2), await greetings(first, 2));
   });
 });

@@ -29,6 +29,7 @@ const EXAMPLES = {
   "examples/logins": "release/logins",
   "examples/cloudflare-agent": "agents/agent_object",
   "examples/auction": "agents/object_timers",
+  "examples/grpc-web": "agents/examples",
   "examples/xmtp-hello": "xmtp/guide",
 };
 

@@ -18,11 +18,12 @@ export function buildHome(site) {
   write(site, "/home/picture.css", styles);
   return buildPage(site, "home", "/", {
     picture: before + after,
-    chat: section("Import the package"),
+    chat: section("A chat in your app"),
     start: section("Run it on your laptop"),
     deploy: section("Deploy it"),
-    example: section("Agents are members"),
+    example: section("Two programs"),
+    backend: section("The backend by itself"),
     compare: section("Compare it"),
-    weak: section("Where it is weak"),
+    weak: section("Four limits"),
   });
 }

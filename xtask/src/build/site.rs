@@ -14,7 +14,6 @@ const SCRIPT: &str = "www/build/main.mjs";
 pub(crate) const SOURCES: &[&str] = &[
     "www",
     "docs",
-    "examples",
     "apps/cli/monitoring",
     "README.md",
     "ARCHITECTURE.md",
@@ -30,8 +29,10 @@ pub(crate) const SOURCES: &[&str] = &[
     "web-client/CHANGELOG.md",
 ];
 
-/// A change to any of these also rebuilds the site.
+/// A change to any of these also rebuilds the site, but `dev` does not watch them.
 const INPUTS: &[&str] = &[
+    // A running example writes files here, and a restart of the server would end its streams.
+    "examples",
     "package-lock.json",
     "target/stamps/client",
     "target/stamps/reference",
