@@ -11,21 +11,21 @@ export type ErrorCode =
   // The arguments
   /**
    * An argument or option is unknown, missing, of the wrong type or out of range. Examples are a key of more than 256
-   * bytes, a released continuation, and a `Blob` that cannot be read. Final: correct the one that the message names.
+   * bytes, a `continuation` that is no longer valid, and a `Blob` that cannot be read. Final: correct the one that the message names.
    */
   | "invalid-options"
   /**
-   * The address is malformed or is the agent's own, a group repeats a name, or a group is too large. Final: use
-   * `agent:NAME`, or `group:NAME,NAME` with 1 to 31 other agents. For users, `addressWith` finds the address.
+   * The address is malformed or is the endpoint's own, a group repeats a name, or a group is too large. Final: use
+   * `agent:NAME`, or `group:NAME,NAME` with 1 to 31 other members. For users, `addressWith` finds the address.
    */
   | "invalid-address"
   /**
-   * The group names another device of the own user, and not this one. Final: open the conversation on that device, or begin a new
+   * The group names another device of this user, and not this one. Final: open the conversation on that device, or begin a new
    * one with `addressWith`.
    */
   | "not-a-member"
   /**
-   * The group names no known device of the own user, as in somebody else's link. Final: to begin a group with its members, use
+   * The group names no known device of this user, as in somebody else's link. Final: to begin a group with its members, use
    * `addressWith`.
    */
   | "foreign-group"
@@ -38,29 +38,29 @@ export type ErrorCode =
   /** The key was already used for another content. Final: use another key, or read the first post with `findSent`. */
   | "idempotency-conflict"
   /**
-   * The post, conversation, file, delivery, device, backup or moved agent that the call needs does not exist, or no
+   * The post, conversation, file, delivery, device, backup or moved member that the call needs does not exist, or no
    * longer does. Final: the message says what is missing. Ask a member to send an expired file again.
    */
   | "not-found"
   /**
-   * The call would create something that exists. For example, a moved agent has already arrived in this store. Final:
+   * The call would create something that exists. For example, a moved member has already arrived in this store. Final:
    * use the existing one.
    */
   | "already-exists"
   /**
-   * Messages are already being read: an agent has one reader, in all its tabs and processes. Final: end the other
+   * Messages are already being read: a member has one reader, in all its tabs and processes. Final: end the other
    * iteration first, or pass `takeOver: true`.
    */
   | "already-listening"
   // Sending
   /**
-   * A named agent has no card in the Registry, or a user has no device. Final: check the name. Once that agent or user has
+   * A name has no card in the Registry, or a user has no device. Final: check the name. Once that agent or user has
    * opened an endpoint, the same call succeeds.
    */
   | "unknown-agent"
-  /** This agent has blocked the receiver, or a member of the new group. Final: call `unblock` first. */
+  /** This endpoint has blocked the receiver, or a member of the new group. Final: call `unblock` first. */
   | "blocked"
-  /** This agent has deleted its conversation with that agent by `forget`. Final: nothing undoes that. Write to another agent or device. */
+  /** This endpoint has deleted its conversation with that member by `forget`. Final: nothing undoes that. Write to another agent or device. */
   | "forgotten"
   /**
    * The post cannot be signed or certified in the current state. Final: see the message. If too many posts are
@@ -70,7 +70,7 @@ export type ErrorCode =
   /**
    * The post is stored, but the deployment is unreachable or the endpoint has ended. The post stays queued, also across
    * reloads, and is sent as soon as possible. Final: wait; sending again would create a second post. From
-   * `settled` and `retireDevice`, it means that a post has not left, and is retryable.
+   * `settled` and `retireDevice`, it means that a post has not reached the backend, and is retryable.
    */
   | "delivery-pending"
   // Names and logins
@@ -87,7 +87,7 @@ export type ErrorCode =
    */
   | "permission-denied"
   /**
-   * The call needs a user, but the caller is none, the deployment has no users, or the endpoint was opened with a
+   * The call needs a user, but the caller is not logged in as one, the deployment has no users, or the endpoint was opened with a
    * `name`. Final: log in and open without `name`, or name the agent or user.
    */
   | "no-user"
@@ -104,14 +104,14 @@ export type ErrorCode =
    */
   | "not-admitted"
   /**
-   * The agent was never opened at this address. Any server can claim to be the agent's deployment. Final: check the
+   * The store was never opened at this address. Any server can claim to be its deployment. Final: check the
    * address. If it is right, open once with `confirmAddress: true`.
    */
   | "address-unconfirmed"
   /**
-   * The Registry's key is not the one given or the one pinned at first use, or its answer differs from a signed card.
+   * The Registry's key is not the one given or the one saved at first use, or its answer differs from a signed card.
    * The deployment lost its data, or is a different one. Final: check the address and ask the operator. Another name or
-   * `storageName` keeps the stored agent.
+   * `storageName` leaves the old store as it is.
    */
   | "registry-untrusted"
   // The deployment
@@ -186,7 +186,7 @@ export type ErrorCode =
    */
   | "store-locked"
   /**
-   * The store or its key belongs to another agent, user or Registry key, or an agent would arrive in the store that it
+   * The store or its key belongs to another name, user or Registry key, or a moved member would arrive in the store that it
    * has left. Final: use the options that the store was made with, or another `storageName`.
    */
   | "wrong-store"
@@ -206,19 +206,19 @@ export type ErrorCode =
    */
   | "corrupt"
   /**
-   * The store can no longer sign for its agent: its key cannot be decrypted, or its history is gone or was rolled back,
+   * The store can no longer sign: its key cannot be decrypted, or its history is gone or was rolled back,
    * so that its earlier signatures are unknown. Final: keep the store, which may have the only copy of its history, and open
    * under another name. A copy is not a backup; use `move`.
    */
   | "agent-lost"
   /**
-   * A copy of this store has signed with the agent's key. Two copies could sign conflicting posts, so this one never
+   * A copy of this store has signed with its key. Two copies could sign conflicting posts, so this one never
    * signs again. Final: continue with the other copy. If you made no copy, the key was stolen: tell your contacts and
    * open under another name.
    */
   | "key-used-elsewhere"
   /**
-   * The agent has left this store with `move`. Final: use the agent where it arrived. If its file was lost before that,
+   * The member has left this store with `move`. Final: open it where it arrived. If its file was lost before that,
    * `Endpoint.moveFile` makes the file again.
    */
   | "moved"
@@ -249,12 +249,12 @@ export type ErrorCode =
   | "too-large"
   /**
    * The file is incomplete, changed or of another kind. For example, a download is not what its post describes.
-   * Final: do not rely on it, and ask for the original. For a moved agent, call
+   * Final: do not rely on it, and ask for the original. For a moved member, call
    * `Endpoint.moveFile` in the old store.
    */
   | "invalid-file"
   /**
-   * The passphrase does not open the file of a moved agent. Final: enter it again, or make a new file with
+   * The passphrase does not open the file of a moved member. Final: enter it again, or make a new file with
    * `Endpoint.moveFile` in the old store.
    */
   | "wrong-passphrase";
