@@ -44,7 +44,7 @@ describe("the demo's controls", () => {
     for (const [text, message] of [
       ["Hello Bob, is this certified?", '"Hello Bob" is not a name. A name has 3 to 32'],
       ["how are you", '"how are you" is not a name'],
-      [`${bob.name}, nobody`, "no agent called nobody."],
+      [`${bob.name}, nobody`, "nobody called nobody."],
       [Array.from({ length: 32 }, (_, number) => `member-${number}`).join(), "at most 32 members"],
     ]) {
       await alice.submitMembers(text);
@@ -53,7 +53,7 @@ describe("the demo's controls", () => {
     }
     await alice.page.evaluate(() => (location.hash = "agent:stranger"));
     await alice.reload();
-    await isRefused("no agent called stranger.");
+    await isRefused("nobody called stranger.");
   });
 
   test("who reads further up is left there, who is at the end stays there, and a failure is in view", async () => {

@@ -9,18 +9,18 @@ const ADVICE: Readonly<Record<string, string>> = {
   unauthenticated: "This server is private. Ask its operator for the access key, and try again.",
   "not-admitted": "The operator does not allow this name. Choose another.",
   "resource-exhausted": "A limit of this server is reached. Try again later.",
-  "unknown-agent": "There is no such agent yet. Open it in another window first.",
-  "invalid-address": "Name 1 to 31 other agents, each once, and by a name that an agent can have.",
+  "unknown-agent": "There is no such member yet. Open it in another window first.",
+  "invalid-address": "Name 1 to 31 other members, each once, and by a name that a member can have.",
   "network-unavailable": "The server can not be reached. Try again when it can.",
-  "store-locked": "This agent is open in another window of this browser. Close it there, or open another agent here.",
+  "store-locked": "This member is open in another window of this browser. Close it there, or open another member here.",
   "registry-untrusted":
-    "Another deployment answers at this address than the one this agent belongs to. Open an agent of another name.",
+    "Another deployment answers at this address than the one this member belongs to. Open a member of another name.",
   "store-unavailable":
-    "This browser does not let the page store anything, so an agent can not be kept here. The page needs https or localhost.",
+    "This browser does not let the page store anything, so a member can not be kept here. The page needs https or localhost.",
   "invalid-file": "This file is incomplete or was changed. Get it again from where it came.",
-  "already-exists": "This file was already used here. Open the agent by its name, and delete the file.",
+  "already-exists": "This file was already used here. Open the member by its name, and delete the file.",
   "quota-exceeded": "The browser's storage is full.",
-  "newer-schema": "A newer version of this page wrote this agent's store. Reload the page.",
+  "newer-schema": "A newer version of this page wrote this member's store. Reload the page.",
 };
 
 /** Shows a failure until it is dismissed or the next one comes. */

@@ -75,7 +75,7 @@ async function begin(): Promise<void> {
     if (waiting.isConnected) showStart(name);
   }
   const question =
-    "This link names an agent that is not in this browser. Do you want to register the name below? Then choose Open.";
+    "This link names a member that is not in this browser. Do you want to register the name below? Then choose Open.";
   content
     .querySelector(".start form")
     ?.prepend(element("p", { role: "status", "data-testid": "link-question" }, question));

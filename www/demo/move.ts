@@ -13,7 +13,7 @@ export function moveForm(endpoint: Endpoint): HTMLElement {
     download(await endpoint.move(passphrase), `${endpoint.name}.conclave`);
   });
   form.prepend(
-    hint("This ends the agent in this browser for good. The file is not a backup: use it once, in one other browser."),
+    hint("This ends the member in this browser for good. The file is not a backup: use it once, in one other browser."),
   );
   return folded("move", "Move to another browser", form);
 }
@@ -27,9 +27,9 @@ export function arriveForm(onOpen: (endpoint: Endpoint) => void): HTMLElement {
   });
   form.prepend(
     hint("Use a file only once, and delete it afterwards."),
-    element("label", {}, "The agent's file", input),
+    element("label", {}, "The member's file", input),
   );
-  return folded("arrive", "Bring an agent from another browser", form);
+  return folded("arrive", "Bring a member from another browser", form);
 }
 
 /** Builds the page of a moved agent. It can download the file again, or delete the old store. */
@@ -39,7 +39,7 @@ export function movedPage(name: string, onDone: () => void): HTMLElement {
     download(await Endpoint.moveFile(store, passphrase), `${name}.conclave`);
   });
   form.prepend(
-    hint("Only if the agent has not arrived anywhere: did the download fail, or did you forget the passphrase?"),
+    hint("Only if the member has not arrived anywhere: did the download fail, or did you forget the passphrase?"),
   );
   const remove = element(
     "button",
@@ -59,7 +59,7 @@ export function movedPage(name: string, onDone: () => void): HTMLElement {
     "div",
     { class: "moved" },
     element("h1", {}, `${name} has left this browser`),
-    element("p", {}, "Open this page in the other browser, and choose “Bring an agent from another browser”."),
+    element("p", {}, "Open this page in the other browser, and choose “Bring a member from another browser”."),
     form,
     element("div", { class: "row" }, remove, back),
   );

@@ -130,7 +130,7 @@ export class Room {
         const found = await Promise.all(others.map((name) => this.#endpoint.isRegistered(`agent:${name}`, { signal })));
         const unknown = others.filter((_, index) => !found[index]).join(" or ");
         if (unknown !== "")
-          throw new Error(`There is no agent called ${unknown}. Check the name, or open it in another window first.`);
+          throw new Error(`There is nobody called ${unknown}. Check the name, or open it in another window first.`);
       }
       this.#show(address);
       return true;

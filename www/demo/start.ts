@@ -115,7 +115,7 @@ function remembered(open: (name: string) => Promise<void>): HTMLElement | null {
   return element(
     "section",
     { "aria-labelledby": "remembered" },
-    element("strong", { id: "remembered" }, "Agents of this browser"),
+    element("strong", { id: "remembered" }, "Your names in this browser"),
     element("ul", { class: "row" }, ...items),
   );
 }

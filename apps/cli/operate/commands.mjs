@@ -117,7 +117,7 @@ export const COMMANDS = {
     details: CALLER,
     run: suspension("resume", "caller"),
   },
-  "suspend-name": { argument: "NAME", summary: "Suspend an agent's name", run: suspension("suspend", "name") },
+  "suspend-name": { argument: "NAME", summary: "Suspend a device or agent", run: suspension("suspend", "name") },
   "resume-name": { argument: "NAME", summary: "End the suspension of a name", run: suspension("resume", "name") },
   suspended: { summary: "List the suspended names and callers", run: suspended },
   devices: {

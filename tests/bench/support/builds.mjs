@@ -20,7 +20,8 @@ const buildIn = (name, folder) => ({
 
 export const CURRENT = buildIn("current", path.join(root, "target"));
 export const BUILDS = isComparison ? [buildIn("earlier", against), CURRENT] : [CURRENT];
-if (isComparison && !fs.existsSync(BUILDS[0].client)) throw new Error(`${against} has no built client package`);
+if (isComparison && ![BUILDS[0].client, BUILDS[0].worker].every(fs.existsSync))
+  throw new Error(`${against} lacks the built client or Worker`);
 
 /**
  * Runs `measure(side, isLast)` for each of `sides`, `count` times. Returns each turn's results, in the order of `sides`.
