@@ -18,8 +18,8 @@ pub(crate) use rust::{install_component, install_target};
 
 use crate::{lock, workspace::Workspace};
 
-/// The minimum Node version for wrangler, and for the tests that run TypeScript. With an older one, the npm package `node` is used.
-pub(crate) const NODE_AT_LEAST: Version = Version(22, 19, 0);
+/// The minimum Node version. The tests use `await using`, which Node 22 cannot parse.
+pub(crate) const NODE_AT_LEAST: Version = Version(24, 0, 0);
 
 /// The Rust target of the Worker and the browser library.
 pub(crate) const WASM_TARGET: &str = "wasm32-unknown-unknown";
@@ -164,7 +164,8 @@ mod tests {
         assert_eq!(Version::parse("v22.12.0\n"), Some(Version(22, 12, 0)));
         assert_eq!(Version::parse("24.1.3-nightly"), Some(Version(24, 1, 3)));
         assert_eq!(Version::parse("22.9"), Some(Version(22, 9, 0)));
-        assert!(Version::parse("22.9.0") < Some(NODE_AT_LEAST));
+        assert!(Version::parse("22.9.0") < Version::parse("22.19.0"));
+        assert!(Version::parse("22.19.0") < Some(NODE_AT_LEAST));
         assert_eq!(Version::parse("node"), None);
         assert_eq!(Version::parse(""), None);
     }

@@ -1,4 +1,4 @@
-//! Finds Node: the system's version if it is new enough, otherwise the one from the npm package `node`.
+//! Finds Node: the pinned one from the npm package `node`, otherwise the system's if it is new enough.
 
 use std::{
     ffi::OsString,
@@ -62,15 +62,11 @@ pub(super) fn survey(workspace: &Workspace) -> Found {
     }
 }
 
-/// Picks the system's Node if it is new enough, then the npm package's, then the outdated system one.
+/// Prefers the npm package's Node, because CI has run the tests only on that version.
 fn best(brought: &Path) -> Option<(PathBuf, Version)> {
-    let machines = version(Path::new("node")).map(|version| (PathBuf::from("node"), version));
-    match machines {
-        Some(found) if found.1 >= NODE_AT_LEAST => Some(found),
-        older => version(brought)
-            .map(|version| (brought.to_owned(), version))
-            .or(older),
-    }
+    [brought, Path::new("node")]
+        .into_iter()
+        .find_map(|program| Some((program.to_owned(), version(program)?)))
 }
 
 fn version(program: &Path) -> Option<Version> {
