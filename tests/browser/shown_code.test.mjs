@@ -110,8 +110,7 @@ describe("the code that we show", () => {
     page.setDefaultTimeout(2 * SOON_MS);
     await page.addInitScript(() => {
       window.handled = [];
-      console.log = (version, ...rest) =>
-        rest.at(-1)?.[0]?.text && window.handled.push(`${version} ${rest.at(-1)[0].text}`);
+      console.log = (version, author, text) => author === "agent:bob" && window.handled.push(`${version} ${text}`);
     });
     const said = watch(page, file);
     const hot = page.waitForEvent("console", (line) => line.text().includes("[vite] connected"));
