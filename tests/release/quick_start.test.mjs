@@ -58,7 +58,7 @@ describe("the quick start", () => {
   before(async () => {
     Object.assign(user.env, { WRANGLER_SEND_METRICS: "false", CLOUDFLARE_CF_FETCH_ENABLED: "false", NO_COLOR: "1" });
     fs.cpSync(RELEASE, user.file("packages"), { recursive: true });
-    await finished(user.install(INIT));
+    await finished(user.shell(INIT));
   });
   // A hook of its own, so that the install does not use up its time limit.
   before(async () => {

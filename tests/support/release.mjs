@@ -134,15 +134,6 @@ export class UserMachine {
   }
 
   /**
-   * Runs a script that begins with npx and a local archive. Says yes to npx, for that first command only.
-   * @param {string} script
-   */
-  install(script) {
-    assert.match(script, /^npx \.\/\S+\.tgz /);
-    return this.shell(`npm_config_yes=true ${script}`);
-  }
-
-  /**
    * Starts the unpacked `conclave`. `node` is the command line that runs it.
    * @param {string[]} words
    */
