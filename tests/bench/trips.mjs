@@ -218,8 +218,8 @@ try {
   const neighbour = await openApp(1, deployment.url);
   // No client can avoid the trips of TCP and TLS on a first visit.
   relay.connectionTrips = 0;
-  await measure("opening a new agent", { goal: 1.5, budget: 1 }, opening);
-  await measure("opening a new agent and receiving an invitation", { goal: 2.5, budget: 2 }, (link) =>
+  await measure("opening a new device", { goal: 1.5, budget: 1 }, opening);
+  await measure("opening a new device and receiving an invitation", { goal: 2.5, budget: 2 }, (link) =>
     opening(link, neighbour),
   );
 } finally {

@@ -44,7 +44,7 @@ class Reader {
     return `${this.#posts.toLocaleString("en")} posts in ${where}`;
   }
 
-  /** Loads the page in a new tab. The last start shows that a post can leave. No earlier one does, because nobody certifies that post. */
+  /** Loads the page in a new tab. The last start shows that a post can be sent. No earlier one does, because nobody certifies that post. */
   async start({ isLast = false, ...page } = {}) {
     await using tab = await this.#browser.newTab();
     const title = isLast && `a start with ${this}`;
@@ -85,7 +85,7 @@ export async function start(machine) {
   }
   for (const [what, field, unit, goal] of [
     ["until list and conversation show", "ms", "ms", 1.5],
-    ["until the start has ended and a post can leave", "cpuMs", "ms of CPU", 2.5],
+    ["until the start has ended and a post can be sent", "cpuMs", "ms of CPU", 2.5],
   ]) {
     for (const [index, baseline] of baselines.entries()) {
       const pairs = turns.map(({ short, long }) => [short[index][field], long[field]]);
@@ -94,7 +94,7 @@ export async function start(machine) {
   }
   const ends = turns.map(({ late, long }) => [late.endedMs, long.endedMs]);
   reportTurns(
-    `until the start has ended and a post can leave: ${reader} (baseline: a start that shows nothing before its end)`,
+    `until the start has ended and a post can be sent: ${reader} (baseline: a start that shows nothing before its end)`,
     ends,
     "ms",
   );
@@ -108,7 +108,7 @@ export async function compareStarts(machine) {
   // Only the current build is in the HTTP cache so far.
   await reader.start({ build: BUILDS[0] });
   const turns = await inTurns(TURNS, BUILDS, (build) => reader.start({ build }));
-  const ended = `until the start has ended and a post can leave: ${reader}`;
+  const ended = `until the start has ended and a post can be sent: ${reader}`;
   reportBuilds(`until list and conversation show: ${reader}`, turns, ({ ms }) => ms, "ms");
   reportBuilds(ended, turns, ({ endedMs }) => endedMs, "ms");
   reportBuilds(ended, turns, ({ cpuMs }) => cpuMs, "ms of CPU");
@@ -121,7 +121,7 @@ export async function large(machine) {
   while (starts.length < LARGE_TURNS) starts.push(await reader.start({ isLast: starts.length === LARGE_TURNS - 1 }));
   const middle = (field) => Math.round(median(starts.map((one) => one[field])));
   reportValue(`until list and conversation show: ${reader}`, middle("ms"), "ms");
-  reportValue(`until the start has ended and a post can leave: ${reader}`, middle("endedMs"), "ms");
-  reportValue(`until the start has ended and a post can leave: ${reader}`, middle("cpuMs"), "ms of CPU");
+  reportValue(`until the start has ended and a post can be sent: ${reader}`, middle("endedMs"), "ms");
+  reportValue(`until the start has ended and a post can be sent: ${reader}`, middle("cpuMs"), "ms of CPU");
   reportValue(`peak memory of the page's process in a start with ${reader}`, middle("peakMib"), "MiB");
 }
