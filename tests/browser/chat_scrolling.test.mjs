@@ -233,6 +233,8 @@ describe("a chat in another page", () => {
     await act("log.scrollTop = log.scrollHeight");
     await writer.send("agent:reader", [{ type: "data", value: 90 }]);
     await page.getByRole("button", { name: "Pay 90" }).click();
+    // Playwright scrolls when it retries a click. A chat that has left its end moves nothing.
+    await act("log.scrollTop = log.scrollHeight");
     // This observer is younger than the chat's, so it runs after that one, in the same frame.
     await act(`new ResizeObserver(() => {
       const button = log.querySelector(".conclave-card button");
