@@ -101,6 +101,13 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * SOON
     assert.deepEqual((await objects.call("saved", "log")).errors, []);
   });
 
+  test("is closed by a second instance that does not open it", { timeout: 4 * SOON_MS }, async (t) => {
+    await objects.call("edited", "start");
+    await objects.call("edited", "reloadWhileBusy");
+    await talk(await person(t, "edith"), "edited", "still there?");
+    assert.deepEqual((await objects.call("edited", "log")).errors, []);
+  });
+
   test("lets its timers run while a loop yields", async () => {
     assert.equal(await objects.call("yielding", "yields"), true);
   });

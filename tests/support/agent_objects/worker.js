@@ -121,6 +121,14 @@ export class Agent extends AgentObject {
     return new Agent(this.ctx, this.env).use(() => hasClosed);
   }
 
+  /** Like `reload`, but the second instance opens nothing. Resolves when the first one's endpoint, which is in use, has closed. */
+  reloadWhileBusy() {
+    return this.use(async (endpoint) => {
+      void new Agent(this.ctx, this.env);
+      await endpoint.closed;
+    });
+  }
+
   /** Calls `rest` without waiting for it. */
   beginRest() {
     void this.rest();

@@ -118,6 +118,13 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   readonly #report = (error: unknown, ids?: LogFields): void =>
     void Promise.resolve().then(() => this.onError(error, ids));
 
+  /** @internal An app sees the constructor of `DurableObject`. */
+  constructor(ctx: unknown, env: Env) {
+    super(ctx, env);
+    // An earlier instance's agent runs the code from before a save, and would miss this instance's webhooks and timers.
+    awakeAgents().get(this.ctx.id)?.giveWay();
+  }
+
   /**
    * Called at every opening, with the name that was given to `getByName`, or else the object's id. Override it if the backend is
    * not in this Worker, or to set other options.

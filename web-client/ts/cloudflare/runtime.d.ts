@@ -9,6 +9,8 @@ declare module "cloudflare:workers" {
       readonly storage: import("../hosts/durable_object/storage.js").ObjectStorage;
     };
     protected env: Env;
+    /** @internal */
+    constructor(ctx: unknown, env: Env);
   }
 }
 
