@@ -1,4 +1,4 @@
-//! Parses the MLSMessage (RFC 9420, section 6) in a group message, to get its group id and content type.
+//! Parses the MLSMessage (RFC 9420, section 6) in a group message, to get its group id, epoch and content type.
 
 use super::{
     reader::{Malformed, Reader},
@@ -35,6 +35,8 @@ enum SenderType {
 pub struct Framing<'a> {
     /// The group id, of any length.
     pub group_id: &'a [u8],
+    /// The epoch that the sender claims. Nothing verifies it.
+    pub epoch: u64,
     /// What the message carries.
     pub content_type: ContentType,
     /// Whether it is a PrivateMessage without sender data. MLS never makes one, but a certified conversation always does.
@@ -65,13 +67,14 @@ impl<'a> Framing<'a> {
 
 fn private_message<'a>(reader: &mut Reader<'a>) -> Result<Framing<'a>, Malformed> {
     let group_id = reader.vec()?;
-    let _epoch = reader.u64()?;
+    let epoch = reader.u64()?;
     let content_type = content_type(reader)?;
     let _authenticated_data = reader.vec()?;
     let encrypted_sender_data = reader.vec()?;
     let _ciphertext = reader.vec()?;
     Ok(Framing {
         group_id,
+        epoch,
         content_type,
         lacks_sender: encrypted_sender_data.is_empty(),
         length: reader.offset(),
@@ -80,7 +83,7 @@ fn private_message<'a>(reader: &mut Reader<'a>) -> Result<Framing<'a>, Malformed
 
 fn public_message<'a>(reader: &mut Reader<'a>) -> Result<Framing<'a>, Malformed> {
     let group_id = reader.vec()?;
-    let _epoch = reader.u64()?;
+    let epoch = reader.u64()?;
     let sender_type = sender_type(reader)?;
     if matches!(sender_type, SenderType::Member | SenderType::External) {
         let _sender_index = reader.u32()?;
@@ -101,6 +104,7 @@ fn public_message<'a>(reader: &mut Reader<'a>) -> Result<Framing<'a>, Malformed>
     }
     Ok(Framing {
         group_id,
+        epoch,
         content_type,
         lacks_sender: false,
         length: reader.offset(),
