@@ -71,7 +71,7 @@ function fill(database, count, isArchived) {
     CREATE TEMP TABLE seed AS SELECT * FROM envelope;
     DELETE FROM envelope;
     WITH RECURSIVE numbers (number) AS (SELECT 1 UNION ALL SELECT number + 1 FROM numbers WHERE number < ${count})
-    INSERT INTO envelope SELECT number, topic_id, randomblob(length(hash)), server_ns, expiry_ns, 0, ${body}
+    INSERT INTO envelope SELECT number, topic_id, randomblob(length(hash)), server_ns, expiry_ns, 0, epoch, ${body}
       FROM numbers CROSS JOIN seed ON seed.rowid = 1 + number % ${TOPICS};
     UPDATE sequencer SET mark = mark + ${count}`);
   if (isArchived)

@@ -37,7 +37,7 @@ pub struct Budget {
 pub struct Budgets {
     /// For envelopes of every kind.
     pub all: Budget,
-    /// For envelopes that never expire, and for new topics.
+    /// For envelopes that have no expiry, and for new topics. Spared envelopes of conversations do not count.
     pub permanent: Budget,
     /// How much of each budget a caller may spend on one topic, 1 to 100.
     pub topic_percent: u32,
@@ -47,7 +47,8 @@ pub struct Budgets {
     pub wide_publish: Rates,
     /// The size at which a shard refuses new envelopes, in MiB. At least 1.
     pub shard_mib: u32,
-    /// A group's commits and proposals are deleted when its newest message is this old, in seconds. 0 keeps them.
+    /// A group's commits and proposals, and a conversation's spared envelopes, are deleted when the topic's newest
+    /// message is this old, in seconds. 0 keeps them.
     pub idle_group_seconds: u32,
     /// The memory for the requests, responses and streams of one isolate, in MiB.
     pub memory_mib: u32,

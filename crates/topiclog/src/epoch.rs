@@ -6,7 +6,12 @@
 //! with the highest epoch on each topic.
 
 use conclave_envelope::mls::{ContentType, Framing};
-use conclave_sql::INTEGER_MAX;
+use conclave_proto::{
+    conclave::internal::v1::{NewEnvelope, Retention},
+    xmtp::backend::v1::{ClientEnvelope, client_envelope::Payload},
+};
+use conclave_sql::{INTEGER_MAX, Row, SqlError, Value};
+use prost::Message as _;
 
 /// The epoch of an envelope, as retention sees it. The default is 0, which is never spared.
 ///
@@ -32,5 +37,69 @@ impl Epoch {
     #[must_use]
     pub fn is_spared(self, highest_on_topic: Self) -> bool {
         self.0 != 0 && self >= highest_on_topic
+    }
+
+    /// Reads the epoch from an envelope that is about to be stored. Decoding does not copy the body.
+    pub(crate) fn of_envelope(envelope: &NewEnvelope) -> Self {
+        if envelope.retention() != Retention::Conversation {
+            return Self::default();
+        }
+        match ClientEnvelope::decode(envelope.body.clone()).map(|decoded| decoded.payload) {
+            Ok(Some(Payload::GroupMessage(message))) => Self::of_frame(&message.data),
+            // Expected: admission gives this retention class only to group messages that it has decoded.
+            _ => Self::default(),
+        }
+    }
+
+    /// Reads a stored epoch from a column of `row`.
+    pub(crate) fn from_column(row: &Row, column: usize) -> Result<Self, SqlError> {
+        row.unsigned(column).map(Self)
+    }
+
+    /// Converts the epoch to an SQL parameter.
+    pub(crate) fn to_value(self) -> Result<Value, SqlError> {
+        Value::integer(self.0)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const APPLICATION: u8 = 1;
+    const COMMIT: u8 = 3;
+
+    /// Builds an MLS PrivateMessage with the group id "g" and the ciphertext "c".
+    fn frame(epoch: u64, content_type: u8, sender_data: &[u8]) -> Vec<u8> {
+        let sender_data_bytes = u8::try_from(sender_data.len()).expect("short sender data");
+        let parts = [
+            &[0, 1, 0, 2, 1, b'g'][..],
+            &epoch.to_be_bytes(),
+            &[content_type, 0, sender_data_bytes],
+            sender_data,
+            &[1, b'c'],
+        ];
+        parts.concat()
+    }
+
+    #[test]
+    fn only_a_conversation_frame_has_an_epoch() {
+        assert_eq!(Epoch::of_frame(&frame(7, APPLICATION, b"")), Epoch(7));
+        assert_eq!(Epoch::of_frame(&frame(7, APPLICATION, b"sender")), Epoch(0));
+        assert_eq!(Epoch::of_frame(&frame(7, COMMIT, b"")), Epoch(0));
+        assert_eq!(Epoch::of_frame(b"not a frame"), Epoch(0));
+    }
+
+    #[test]
+    fn an_epoch_is_clamped_to_the_largest_sql_integer() {
+        let epoch = Epoch::of_frame(&frame(u64::MAX, APPLICATION, b""));
+        assert_eq!(epoch.to_value(), Value::integer(INTEGER_MAX));
+    }
+
+    #[test]
+    fn only_the_highest_epoch_is_spared_and_zero_never() {
+        assert!(Epoch(2).is_spared(Epoch(2)));
+        assert!(!Epoch(1).is_spared(Epoch(2)));
+        assert!(!Epoch(0).is_spared(Epoch(0)));
     }
 }

@@ -213,7 +213,7 @@ pub(crate) fn integers<const N: usize>(numbers: [u64; N]) -> Result<Vec<Value>, 
 }
 
 /// A missing row has no columns, so reading it fails.
-fn only_row(mut rows: Vec<Row>) -> Row {
+pub(crate) fn only_row(mut rows: Vec<Row>) -> Row {
     rows.pop().unwrap_or_else(|| Row::new(Vec::new()))
 }
 

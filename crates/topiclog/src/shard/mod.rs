@@ -3,7 +3,7 @@
 //! - [`commit`]: the loop that writes envelopes, using `queue`, `batch` and `rows`. Start here;
 //! - [`coordinate`], [`participate`]: the two sides of a cross-shard publish, using `decide`, `finish` and `prepared`;
 //! - `locks`, `conditions`: locks and precondition checks;
-//! - `recover`: recovery and the alarm; [`retention`]: deletes expired envelopes;
+//! - `recover`: recovery and the alarm; [`retention`]: deletes expired envelopes, except those that `sparing` keeps;
 //! - `operator`: measures and deletes topics for the operator;
 //! - `archiving`: moves old bodies to the archive, and loads them for reads;
 //! - `usage`: the storage budgets of callers;
@@ -48,6 +48,7 @@ pub mod retention;
 mod rows;
 mod runs;
 mod schema;
+mod sparing;
 pub(crate) mod split;
 mod subscribers;
 mod times;

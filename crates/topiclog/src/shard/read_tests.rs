@@ -35,7 +35,7 @@ fn fill(database: &Database, topics: u32, envelopes: u32) {
             database.execute(
                 "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ?2) \
                  INSERT INTO envelope SELECT i, 1 + i % ?1, unhex(printf('%064x', i)), \
-                 unhex('0000000000000001'), unhex('0000000000000000'), 0, x'07', NULL, NULL, NULL FROM n",
+                 unhex('0000000000000001'), unhex('0000000000000000'), 0, 0, x'07', NULL, NULL, NULL FROM n",
                 &[topics.into(), envelopes.into()],
             )
         })
@@ -266,7 +266,7 @@ fn a_page_is_the_same_joined_and_row_by_row() {
     for (index, body) in (1_u32..).zip(&bodies) {
         database
             .execute(
-                "INSERT INTO envelope VALUES (?1, 1 + ?1 % 2, ?2, ?3, ?4, ?1 % 2, ?5, NULL, NULL, NULL)",
+                "INSERT INTO envelope VALUES (?1, 1 + ?1 % 2, ?2, ?3, ?4, ?1 % 2, 0, ?5, NULL, NULL, NULL)",
                 &[
                     (index * 1_000_003).into(),
                     vec![u8::try_from(index).expect("small"); 32].into(),

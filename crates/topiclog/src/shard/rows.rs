@@ -4,6 +4,7 @@ use conclave_proto::conclave::internal::v1::{NewEnvelope, store_response::Receip
 use conclave_sql::{Row, Sql, SqlError, Value};
 
 use super::read::{json_list, push_hex, unasked};
+use crate::Epoch;
 
 /// Finds a topic and, on it, an envelope by hash. `read` explains the `+`.
 pub(super) const FIND: &str = "SELECT topic.id, envelope.seq, envelope.server_ns, envelope.expiry_ns \
@@ -23,7 +24,8 @@ const PAIRS_PER_STATEMENT: usize = 4_096;
 const INSERT_TOPIC: &str = "INSERT INTO topic (topic) VALUES (?) RETURNING id";
 
 const INSERT: &str = "INSERT INTO envelope \
-     (seq, topic_id, hash, server_ns, expiry_ns, is_commit_or_proposal, body) VALUES (?, ?, ?, ?, ?, ?, ?)";
+     (seq, topic_id, hash, server_ns, expiry_ns, is_commit_or_proposal, epoch, body) \
+     VALUES (?, ?, ?, ?, ?, ?, ?, ?)";
 
 /// Orders rows that go back into the middle of the table: in eight interleaved rounds. Ascending inserts there would leave its
 /// pages a third empty.
@@ -134,6 +136,7 @@ pub(super) fn insert(
             receipt.server_ns.to_be_bytes().as_slice().into(),
             receipt.expiry_ns.to_be_bytes().as_slice().into(),
             envelope.is_commit_or_proposal.into(),
+            Epoch::of_envelope(envelope).to_value()?,
             Value::Blob(envelope.body.clone()),
         ],
     )

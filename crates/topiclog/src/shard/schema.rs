@@ -8,7 +8,8 @@
 use super::{associations, conditions, decide, ids, loan, prepared, push, retention, times, usage};
 use crate::{archive::catalog, deployment_record, sequencer::allocator, storage::Schema};
 
-/// `segment`, `archived_start` and `archived_bytes` are set together, and `body` is then empty.
+/// `segment`, `archived_start` and `archived_bytes` are set together, and `body` is then empty. `epoch` is the
+/// envelope's [`Epoch`](crate::Epoch), which has its own column because the sweep cannot read an archived body.
 const ENVELOPE_TABLE: &str = "CREATE TABLE envelope (
     seq INTEGER PRIMARY KEY,
     topic_id INTEGER NOT NULL,
@@ -16,6 +17,7 @@ const ENVELOPE_TABLE: &str = "CREATE TABLE envelope (
     server_ns BLOB NOT NULL,
     expiry_ns BLOB NOT NULL,
     is_commit_or_proposal INTEGER NOT NULL,
+    epoch INTEGER NOT NULL,
     body BLOB NOT NULL,
     segment INTEGER,
     archived_start INTEGER,
@@ -24,7 +26,7 @@ const ENVELOPE_TABLE: &str = "CREATE TABLE envelope (
 
 /// A new table also needs a destination in `split`.
 pub(crate) const SCHEMA: Schema = Schema {
-    baseline: 5,
+    baseline: 6,
     tables: &[
         deployment_record::TABLE,
         allocator::TABLE,

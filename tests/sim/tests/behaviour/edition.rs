@@ -35,11 +35,24 @@ impl Edition {
     }
 
     pub(crate) fn message(self, group: &GroupId, content_type: u8, ciphertext: &[u8]) -> ClientEnvelope {
+        self.private_message(group, 0, content_type, b"", ciphertext)
+    }
+
+    /// Builds an MLS PrivateMessage. An application message without sender data is a conversation frame.
+    pub(crate) fn private_message(
+        self,
+        group: &GroupId,
+        epoch: u64,
+        content_type: u8,
+        sender_data: &[u8],
+        ciphertext: &[u8],
+    ) -> ClientEnvelope {
         let data = [
             &[0, 1, 0, 2][..],
             &mls_vector(&self.group_topic(group)[1..]),
-            &[0; 8],
-            &[content_type, 0, 0],
+            &epoch.to_be_bytes(),
+            &[content_type, 0],
+            &mls_vector(sender_data),
             &mls_vector(ciphertext),
         ];
         let message = GroupMessage {

@@ -41,6 +41,7 @@ mod services;
 mod signer;
 mod spanning;
 mod spanning_faults;
+mod sparing;
 mod stream_charges;
 mod stream_lag;
 mod streams;

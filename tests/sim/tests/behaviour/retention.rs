@@ -197,7 +197,7 @@ fn a_pass_skips_unexpired_rows_in_one_step_and_returns_when_they_expire() {
     }
     world.say(&group(0), "expires");
     let head = world.say(&group(0), "head");
-    world.advance_ms(HOUR_S * 1_000 + EXPIRY_SLACK_MS + SWEEP_PAUSE_MS / 2);
+    world.advance_ms(HOUR_S * 1_000 + EXPIRY_SLACK_MS + 3 * SWEEP_PAUSE_MS / 2);
     assert_eq!(stored_ids(&world.read_all(&group_topic(&group(0)))), [head]);
     world.advance_ms(92 * PASS_INTERVAL_MS);
     assert_eq!(world.read_all(&[1; 33]).len(), 1);

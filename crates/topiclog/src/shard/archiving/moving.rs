@@ -32,10 +32,10 @@ const BODIES: &str = "SELECT seq, body FROM json_each(?) AS asked CROSS JOIN env
 
 /// Emptying a body in place would free no page of the table.
 const TAKE_OUT: &str = "DELETE FROM envelope WHERE seq IN (SELECT value FROM json_each(?)) \
-     RETURNING seq, topic_id, hash, server_ns, expiry_ns, is_commit_or_proposal";
+     RETURNING seq, topic_id, hash, server_ns, expiry_ns, is_commit_or_proposal, epoch";
 
 const PUT_BACK: &str = "INSERT INTO envelope (seq, topic_id, hash, server_ns, expiry_ns, is_commit_or_proposal, \
-     body, segment, archived_start, archived_bytes) VALUES (?, ?, ?, ?, ?, ?, x'', ?, ?, ?)";
+     epoch, body, segment, archived_start, archived_bytes) VALUES (?, ?, ?, ?, ?, ?, ?, x'', ?, ?, ?)";
 
 /// Where one envelope's body lies in a new segment.
 #[derive(Clone, Copy, Debug)]

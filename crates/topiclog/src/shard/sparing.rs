@@ -1,0 +1,105 @@
+//! Decides which expired envelopes the sweep spares, by finding the highest [`Epoch`] on their topics.
+//!
+//! An index on the epoch, or a column in the topic's row, would add a billed write to every publish. Instead, the sweep
+//! scans a topic's envelopes when it needs the answer. A sender can put any epoch on any envelope, so three things limit
+//! that work:
+//!
+//! - A scan pauses as soon as it finds a higher epoch, which in an active conversation is a few rows ahead.
+//! - A scan resumes where it paused, so a pass reads each topic once rather than once per envelope.
+//! - All scans of one step share a budget, so a very long topic is spread over several steps.
+
+use conclave_sql::{Sql, SqlError, Value};
+use lru::LruCache;
+
+use crate::{Epoch, archive::catalog::only_row};
+
+/// The rows that one statement scans.
+const CHUNK_ROWS: u32 = 32;
+/// The budget of one step, in rows. The last chunk may exceed it.
+pub(super) const STEP_ROWS: u64 = 5_000;
+/// The topics whose scans a pass remembers, in about 2 MB. An evicted topic is scanned again from its start.
+const TOPICS_MAX: usize = 32_768;
+
+/// Selects the number, the last id and the highest epoch of a topic's next `?3` envelopes after `?2`.
+const CHUNK: &str = "SELECT count(*), coalesce(max(seq), ?2), coalesce(max(epoch), 0) FROM (\
+     SELECT seq, epoch FROM envelope WHERE topic_id = +?1 AND seq > +?2 ORDER BY seq LIMIT +?3)";
+
+/// Whether an expired envelope is spared.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Verdict {
+    /// Its epoch is the highest on its topic.
+    Spared,
+    /// Its epoch is 0, or its topic has a higher one.
+    NotSpared,
+    /// The step's budget ran out before the answer was known. The next step must ask again.
+    Undecided,
+}
+
+/// The progress of the scan of one topic.
+#[derive(Clone, Copy, Debug, Default)]
+struct Scan {
+    /// The sequence id of the last envelope scanned.
+    after: u64,
+    /// The highest epoch so far.
+    highest: Epoch,
+    /// Whether the scan has reached the topic's end. A higher epoch that is published later takes effect in the next pass.
+    is_complete: bool,
+}
+
+/// The topic scans of one pass.
+#[derive(Debug)]
+pub(super) struct Sparing {
+    /// The scans by the topic's row id.
+    scans: LruCache<i64, Scan>,
+    /// The rows that the current step may still scan.
+    budget_rows: u64,
+}
+
+impl Default for Sparing {
+    fn default() -> Self {
+        Self {
+            // `judge` enforces the limit, because a bounded cache would allocate its whole capacity in advance.
+            scans: LruCache::unbounded(),
+            budget_rows: 0,
+        }
+    }
+}
+
+impl Sparing {
+    /// Starts a new step with a full budget.
+    pub(super) fn refill_budget(&mut self) {
+        self.budget_rows = STEP_ROWS;
+    }
+
+    /// Decides whether an envelope with this epoch is spared, scanning only as much of its topic as that takes.
+    pub(super) fn judge(&mut self, sql: &impl Sql, topic_id: i64, epoch: Epoch) -> Result<Verdict, SqlError> {
+        let mut scan = self.scans.get(&topic_id).copied().unwrap_or_default();
+        // Scanning further can only raise the highest epoch, so a negative answer is final.
+        while epoch.is_spared(scan.highest) {
+            if scan.is_complete {
+                return Ok(Verdict::Spared);
+            }
+            if self.budget_rows == 0 {
+                return Ok(Verdict::Undecided);
+            }
+            let parameters = [
+                Value::integer(topic_id)?,
+                Value::integer(scan.after)?,
+                CHUNK_ROWS.into(),
+            ];
+            let chunk = only_row(sql.query(CHUNK, &parameters)?);
+            let rows = chunk.unsigned(0)?;
+            scan = Scan {
+                after: chunk.unsigned(1)?,
+                highest: scan.highest.max(Epoch::from_column(&chunk, 2)?),
+                is_complete: rows < u64::from(CHUNK_ROWS),
+            };
+            self.budget_rows = self.budget_rows.saturating_sub(rows);
+            self.scans.put(topic_id, scan);
+            if self.scans.len() > TOPICS_MAX {
+                self.scans.pop_lru();
+            }
+        }
+        Ok(Verdict::NotSpared)
+    }
+}
