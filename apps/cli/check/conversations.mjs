@@ -69,7 +69,7 @@ export class ConversationSteps {
     const author = await this.#open(signal);
     const reader = await this.#open(signal);
     const opened = `2 agents opened in ${elapsedMs()} ms`;
-    this.#leftovers.push("the envelopes of their posts, until they expire");
+    this.#leftovers.push("the envelopes of their posts, of which the last two do not expire");
     return `${await repeat(POSTS, () => author.send(reader.address, NOTE, { signal }))}; ${opened}`;
   }
 
