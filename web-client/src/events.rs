@@ -50,6 +50,7 @@ pub(crate) enum Event {
         stored_by: Vec<String>,
         signatures_needed: usize,
         votes_needed: usize,
+        is_signing: bool,
     },
     Preview {
         address: String,

@@ -308,7 +308,7 @@ class Side {
 
   #emitPost({ postId, hash, author, json }, progress) {
     const { length } = this.topic.members;
-    const needed = { signaturesNeeded: length, votesNeeded: length };
+    const needed = { signaturesNeeded: length, votesNeeded: length, isSigning: false };
     const { address } = this;
     this.engine.emit({ kind: "post", address, postId, hash, author, content: json, ...progress, ...needed });
   }

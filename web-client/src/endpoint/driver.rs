@@ -222,6 +222,9 @@ impl Driver {
         for effect in step.effects {
             self.run_effect(effect)?;
         }
+        for post in self.progress.signing_changes(&self.engine) {
+            self.report_post(&post);
+        }
         if have_invitations_changed {
             self.update_standings();
             self.report_invitations();

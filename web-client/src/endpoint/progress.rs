@@ -26,6 +26,8 @@ struct Tracked {
     stage: PostStage,
     signed_by: Vec<AgentId>,
     stored_by: Vec<AgentId>,
+    /// Whether the post was [`Engine::signing_post`] at its last event.
+    is_signing: bool,
 }
 
 impl Tracked {
@@ -37,6 +39,7 @@ impl Tracked {
             stage,
             signed_by: Vec::new(),
             stored_by: Vec::new(),
+            is_signing: false,
         }
     }
 }
@@ -148,9 +151,27 @@ impl ProgressTracker {
         add(&mut tracked.stored_by, voter);
     }
 
+    /// Returns the posts that have become, or ceased to be, [`Engine::signing_post`] since their last event. No effect
+    /// reports that change.
+    pub(crate) fn signing_changes(&self, engine: &Engine) -> Vec<PostKey> {
+        self.posts
+            .iter()
+            .filter(|(key, post)| post.is_signing != self.is_signing(key, engine))
+            .map(|(key, _)| *key)
+            .collect()
+    }
+
+    fn is_signing(&self, (id, author, post_id): &PostKey, engine: &Engine) -> bool {
+        *author == self.local && engine.signing_post(id) == Some(*post_id)
+    }
+
     /// Builds a post's progress event, and stops tracking the post if it is certified.
-    pub(crate) fn event(&mut self, key: &PostKey, membership: &Membership) -> Option<Event> {
-        let tracked = self.posts.get(key)?.clone();
+    pub(crate) fn event(&mut self, key: &PostKey, engine: &Engine) -> Option<Event> {
+        let membership = engine.membership(&key.0)?;
+        let is_signing = self.is_signing(key, engine);
+        let tracked = self.posts.get_mut(key)?;
+        tracked.is_signing = is_signing;
+        let tracked = tracked.clone();
         if tracked.stage == PostStage::Certified {
             self.posts.remove(key);
         }
@@ -181,6 +202,7 @@ impl ProgressTracker {
                 membership.quorum()
             },
             votes_needed: membership.quorum(),
+            is_signing: tracked.is_signing,
         })
     }
 

@@ -47,13 +47,18 @@ impl Handle {
         Ok(quiet_ms.filter(|_| !is_looking_up).map(|ms| ms as f64))
     }
 
-    /// Whether closing now would leave something unsent, or a send without its stored post.
-    pub async fn has_unsent(&self) -> Result<bool, Failure> {
+    /// Whether closing now would leave something unsent, or a send without its stored post. Messages that a recovery holds
+    /// back count only if `with_retained` is set.
+    pub async fn has_unsent(&self, with_retained: bool) -> Result<bool, Failure> {
         if self.is_looking_up() {
             return Ok(true);
         }
-        self.with_driver(|driver| driver.pending.has_unstored_send() || driver.engine.has_unsent())
-            .await
+        self.with_driver(move |driver| {
+            driver.pending.has_unstored_send()
+                || driver.engine.has_sendable()
+                || (with_retained && driver.engine.has_unsent())
+        })
+        .await
     }
 
     /// Queues a nudge in each conversation that waits for a member.

@@ -15,9 +15,7 @@ use crate::events::{self, ConversationState, Event, RecoveryWait, StallWait};
 
 impl Driver {
     pub(super) fn report_post(&mut self, key: &PostKey) {
-        if let Some(membership) = self.engine.membership(&key.0)
-            && let Some(event) = self.progress.event(key, membership)
-        {
+        if let Some(event) = self.progress.event(key, &self.engine) {
             self.observer.emit(&event);
         }
     }

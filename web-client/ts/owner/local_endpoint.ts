@@ -383,12 +383,13 @@ async function awaitDelivery(
 
 /**
  * Resolves when the engine has sent everything, or when the agent is retired. Before a close, it also gives up while the endpoint is
- * offline, and makes the push subscriptions current.
+ * offline, and makes the push subscriptions current. A sign-out does not wait for messages that a recovery holds back, because it
+ * would fail for as long as that recovery lasts.
  */
 async function drain({ handle, events, push, gate, retired, signal }: Context, isClosing: boolean): Promise<void> {
   const isOffline = () => events.live.state().connection.state === "offline";
   const givesUp = () => signal?.aborted || retired.aborted || (isClosing && isOffline());
-  while (!givesUp() && ((!isClosing && gate.isWaitingForTab) || (await handle.has_unsent())))
+  while (!givesUp() && ((!isClosing && gate.isWaitingForTab) || (await handle.has_unsent(isClosing))))
     await sleep(DRAIN_POLL_MS);
   if (isClosing && !givesUp()) await push.flush();
 }

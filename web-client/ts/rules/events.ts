@@ -217,6 +217,11 @@ export interface PostEvent extends Post {
   readonly signaturesNeeded: number;
   /** How many votes certify its storage. */
   readonly votesNeeded: number;
+  /**
+   * Whether this agent has proposed the post and the backend has not confirmed its signature yet, which normally takes two round
+   * trips. If the agent leaves now, the conversation stops until it returns. Always `false` for another member's post.
+   */
+  readonly isSigning: boolean;
 }
 
 /**

@@ -149,6 +149,28 @@ fn a_post_is_unsent_before_the_router_is_reached_although_the_outbox_is_empty() 
 }
 
 #[test]
+fn a_post_is_being_signed_from_its_proposal_until_the_router_has_the_signature() {
+    let (mut world, everyone) = founded(4);
+    let id = everyone.conversation_id();
+    for member in 1..4 {
+        world.crash(member);
+    }
+    world.send(0, &everyone, "hello");
+    let post = world.engine(0).signing_post(id);
+    assert!(post.is_some());
+
+    assert!(world.transmit_one(0));
+    while world.engine(0).locked_post(id).is_none() {
+        assert!(world.deliver_one(0));
+    }
+    assert_eq!(world.engine(0).signing_post(id), post);
+
+    world.send(0, &everyone, "queued");
+    world.settle();
+    assert_eq!(world.engine(0).signing_post(id), None);
+}
+
+#[test]
 fn a_request_for_the_secret_is_unsent_although_the_outbox_is_empty() {
     let mut world = World::new(3);
     let everyone = world.everyone();

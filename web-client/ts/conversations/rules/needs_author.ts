@@ -9,9 +9,11 @@ import type { RowHeader } from "./types.js";
 
 /** Whether all the other members together could not certify a post, by the signatures and votes that this device has. */
 export function needsAuthor(post: PostEvent, members: readonly MemberFacts[]): boolean {
-  const { stage, author, signedBy, storedBy, votesNeeded } = post;
+  const { stage, author, signedBy, storedBy, votesNeeded, isSigning } = post;
   // Only the author can propose a post, and only after the one before it is certified. No quorum counts without her signature.
   if (stage === "recorded" || stage === "sent" || !signedBy.includes(author)) return true;
+  // The author's own device lists its signature before the others can have it.
+  if (isSigning) return true;
   // She can vote only after the others have signed. Two or three members need every vote.
   const voters = members.filter(
     ({ agent, device }) => storedBy.includes(agent) || (agent !== author && device !== "retired"),

@@ -54,7 +54,7 @@ export interface Row extends PostDisplay {
   readonly error: string | undefined;
   /**
    * The others cannot certify this post unless its author's device is online again, as far as this device has read. Tell the author.
-   * `false` is no promise: all the others may have to come, and her last signature or vote may not have left her device yet.
+   * `false` is no promise: all the others may have to come, and the author's vote may not have left the device yet.
    */
   readonly needsAuthor: boolean;
   readonly isUnread: boolean;

@@ -137,6 +137,14 @@ impl Outbox {
             .any(|message| message.sequence() == sequence)
     }
 
+    /// Whether a message with this hint is queued or retained.
+    pub(crate) fn has_hint(&self, conversation: &ConversationId, hint: Hint) -> bool {
+        let retained = self.retained.get(conversation).into_iter().flatten();
+        self.queued(conversation)
+            .chain(retained)
+            .any(|message| message.hinted().hint() == hint)
+    }
+
     /// Counts a conversation's queued and retained messages.
     pub(crate) fn pending(&self, conversation: &ConversationId) -> usize {
         let retained = self.retained.get(conversation).map_or(0, VecDeque::len);

@@ -3,6 +3,7 @@
 use crate::engine::Engine;
 use crate::engine::io::Feed;
 use crate::engine::topics::Watched;
+use crate::values::{ConversationId, PostId};
 
 /// The state of the invitation feed, or of one conversation and its feed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,6 +40,26 @@ impl Engine {
         self.topics
             .iter()
             .any(|watched| self.has_unqueued(watched) || self.shared.outbox().pending(&watched.id()) > 0)
+    }
+
+    /// Like [`has_unsent`](Self::has_unsent), but ignores the messages that a recovery holds back, because that recovery may
+    /// wait for a member who never returns.
+    pub fn has_sendable(&self) -> bool {
+        self.topics.iter().any(|watched| self.is_sending(watched))
+    }
+
+    /// Returns the local post that has been proposed, but whose author's signature the Router has not confirmed yet.
+    ///
+    /// The other members lock a proposal as soon as they read it, and no quorum is valid without its author. If the local
+    /// agent leaves in this state, the conversation therefore stops until it returns.
+    pub fn signing_post(&self, conversation_id: &ConversationId) -> Option<PostId> {
+        let conversation = self.conversations.get(conversation_id)?;
+        let post = if conversation.awaits_own_proposal() && self.topics.is_read(conversation_id) {
+            conversation.unfinished_posts().next()
+        } else {
+            conversation.post_with_unsent_signature(&self.shared)
+        };
+        post.map(|post| post.post_id)
     }
 
     /// Whether strangers write to a feed.

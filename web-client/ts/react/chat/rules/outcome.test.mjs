@@ -16,7 +16,7 @@ function said(stage, { group = "abcd", signed = "", stored = "", retired = "", r
   const steps = { stage, signedBy: agents(signed), storedBy: agents(stored), votesNeeded: Math.min(group.length, 3) };
   const facts = { viewer: { address: own }, members, start: 0, checks: new Map(), unread: new Set() };
   const row = headerOf(
-    { author: "agent:a", hash: "h", content: [], ...steps },
+    { author: "agent:a", hash: "h", content: [], ...steps, isSigning: more.isSigning },
     { ...facts, arrivals: new Map([["h", arrival]]) },
   );
   const outcome = outcomeOf(row, { own, members, isFinal, isQueued: more.isQueued }, isOverdue);
@@ -29,6 +29,11 @@ test("her own post says whom it waits for, and whether it needs her again", () =
   assert.equal(said("proposed", { signed: "ab" }), "waitsFor c d");
   assert.equal(said("proposed", { group: "ab", signed: "a" }), "waitsThenNeedsYou b");
   assert.equal(said("stored", { group: "abc", signed: "abc", stored: "ac" }), "waitsFor b");
+});
+
+test("a post needs its author until the backend has the author's signature", () => {
+  assert.equal(said("proposed", { signed: "a", isSigning: true }), "waitsThenNeedsYou b c d");
+  assert.equal(said("proposed", { signed: "a" }), "waitsFor b c d");
 });
 
 test("a retired device is not awaited, and the others need the author's vote in its place", () => {

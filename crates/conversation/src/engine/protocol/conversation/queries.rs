@@ -2,8 +2,8 @@
 
 use conclave_crypto::{AgentCard, AgentId};
 
-use super::Conversation;
-use crate::binding::{Head, HeadStatement, Pending};
+use super::{Conversation, Shared};
+use crate::binding::{Head, HeadStatement, Hint, Pending};
 use crate::certificates::SignerMap;
 use crate::engine::io::{ConversationStatus, RequestId, SendKey};
 use crate::engine::protocol::Chain;
@@ -81,6 +81,14 @@ impl Conversation {
     /// is read back, or an answer whose rows are being read.
     pub(crate) fn is_about_to_send(&self) -> bool {
         self.awaits_own_proposal() || self.answering.reads() > 0
+    }
+
+    /// Returns the locked post if the local agent is its author and the Router has not confirmed the author's signature.
+    pub(crate) fn post_with_unsent_signature(&self, shared: &Shared) -> Option<&PostIntent> {
+        let record = self.voting.locked()?.record();
+        let signature = Hint::Signature(*record.action_hash());
+        let is_unsent = *record.author() == shared.local_id && shared.outbox.has_hint(&self.id(), signature);
+        is_unsent.then(|| record.core().post_intent())
     }
 
     pub(crate) fn item_counts(&self) -> ItemCounts {
