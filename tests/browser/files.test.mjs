@@ -77,6 +77,7 @@ describe("files", () => {
 
     await route.continue();
     await page.evaluate(() => window.sent);
+    await page.waitForFunction(() => !window.endpoint.state.posts.some(({ isSigning }) => isSigning));
     const questions = [];
     page.on("dialog", (dialog) => questions.push(dialog.accept()));
     await page.reload();

@@ -28,6 +28,8 @@ export class Engine {
   inbox = new Map();
   /** When the engine has connected. It is `Infinity` while it is not online. */
   onlineSince = Infinity;
+  /** When a sign-out last warned that the unsent posts would be lost. */
+  warnedAt = -Infinity;
   /** How many calls it has got. */
   calls = 0;
   /** Whether a process has asked for view events since the engine started. */

@@ -177,6 +177,7 @@ export class Page {
     const canSend = !registry.isRetired(this.engine.address);
     const { error } = await this.#call("signing out", {}, () => app.retireDevice(this.#endpoint));
     if (error === undefined && canSend) signOuts.push({ engine: this.engine, calledAt, at: time.now });
+    if (error?.code === "delivery-pending" && !error.retryable) this.engine.warnedAt = time.now;
     return error === undefined;
   }
 

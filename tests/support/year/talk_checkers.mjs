@@ -62,9 +62,11 @@ export const TALK_CHECKERS = {
   "a sign-out leaves no post unsent": (world) =>
     function* () {
       for (const { engine, calledAt, at } of world.signOuts.splice(0))
-        for (const { name, side, hash } of world.posts.filter((post) => post.at < calledAt)) {
+        for (const { name, side, hash, at: sentAt } of world.posts.filter((post) => post.at < calledAt)) {
           const hasEnded = side.others.some((member) => world.registry.retiredAt(member) <= at);
-          if (side.engine === engine && !hasEnded && side.unsent.some((post) => post.hash === hash))
+          // An earlier sign-out has warned the user that this post would be lost.
+          const wasReported = sentAt <= engine.warnedAt;
+          if (side.engine === engine && !hasEnded && !wasReported && side.unsent.some((post) => post.hash === hash))
             yield `"${name}" has not left`;
         }
     },

@@ -3,9 +3,9 @@
  * then is lost. The sign-out therefore waits here first.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
-import { ConclaveError } from "../rules/errors.js";
+import { ConclaveError, hasCode } from "../rules/errors.js";
 import type { Address, AgentAddress } from "../rules/types.js";
-import { notLeft, withUnsentPosts } from "../rules/unsent.js";
+import { cannotLeave, newestUnsent, notLeft, REPORTED_BY_SIGN_OUT, withUnsentPosts } from "../rules/unsent.js";
 import { findEnding } from "../conversations/roster.js";
 import { membersOf } from "../conversations/rules/address.js";
 import type { MemberFacts } from "../conversations/rules/membership.js";
@@ -18,6 +18,8 @@ const POLL_MS = 50;
 export class SignOut {
   readonly #endpoint: Endpoint;
   readonly #directory: Directory;
+  /** The ids of the unsent posts that an earlier sign-out has warned about. Read only if there is an unsent post. */
+  #reported: readonly string[] | undefined;
 
   constructor(endpoint: Endpoint, directory: Directory) {
     this.#endpoint = endpoint;
@@ -25,8 +27,8 @@ export class SignOut {
   }
 
   /**
-   * Calls `retire` when every post of this agent has left, except in conversations that have ended. From then on, every send of every
-   * tab is refused, unless `retire` fails.
+   * Calls `retire` when every post of this agent has left, except in conversations that have ended, and except for posts that an
+   * earlier sign-out has warned about. From then on, every send of every tab is refused, unless `retire` fails.
    *
    * @throws `delivery-pending` if one of its two waits takes 10 seconds or a send fails, the error of `retire`, or the signal's reason.
    */
@@ -56,15 +58,30 @@ export class SignOut {
   async #untilLeft(stored: (signal: AbortSignal) => Promise<void>, outer: AbortSignal | undefined): Promise<void> {
     const endpoint = this.#endpoint;
     const ended = new Set<Address>();
-    const unsent = () => withUnsentPosts(endpoint.state).filter((address) => !ended.has(address));
+    const unsent = () => withUnsentPosts(endpoint.state, this.#reported).filter((address) => !ended.has(address));
     const late = () => notLeft(unsent());
     await endpoint.clock.withDeadline({ ms: WAIT_MS, late }, outer, async (signal) => {
       await stored(signal);
-      for (let [address] = unsent(); address !== undefined; [address] = unsent()) {
-        if (await this.#hasEnded(address)) ended.add(address);
-        else await endpoint.clock.sleepOrThrow(POLL_MS, signal);
+      try {
+        for (let [address] = unsent(); address !== undefined; [address] = unsent()) {
+          if (await this.#hasEnded(address)) ended.add(address);
+          else if (this.#reported === undefined)
+            this.#reported = (await endpoint.exemptValues.get<string[]>(REPORTED_BY_SIGN_OUT)) ?? [];
+          else await endpoint.clock.sleepOrThrow(POLL_MS, signal);
+        }
+      } catch (thrown) {
+        // An offline device cannot be retired anyway, and its posts may leave as soon as it reconnects.
+        const isStuck = hasCode(thrown, "delivery-pending") && endpoint.state.connection.state === "online";
+        throw isStuck ? await this.#warnAbout(unsent()) : thrown;
       }
     });
+  }
+
+  /** Stores which posts the next sign-out may leave behind, and returns the error that says so. */
+  async #warnAbout(addresses: readonly Address[]): Promise<ConclaveError> {
+    const { exemptValues, state } = this.#endpoint;
+    await exemptValues.put(REPORTED_BY_SIGN_OUT, [...newestUnsent(state).values()]);
+    return cannotLeave(addresses, "will never be sent if you sign out now; to accept that, sign out again");
   }
 
   /** It goes by the stored device lists, and makes no lookup. */

@@ -34,7 +34,6 @@ import type {
   SentPost,
   UserAddress,
 } from "../rules/types.js";
-import { notLeft, withUnsentPosts } from "../rules/unsent.js";
 import type { AsyncReader } from "../rules/util/async_reader.js";
 import { bindMembers } from "../rules/util/proxy.js";
 import { allKeysOf } from "../rules/conversation_keys.js";
@@ -58,11 +57,12 @@ import { ActivityWatch } from "./activity_watch.js";
 import { watchForWaking } from "./opening/waking.js";
 import { checkOptions } from "./options.js";
 import { PendingSends } from "./posts/pending_sends.js";
+import { UnloadPrompt } from "./posts/unload_prompt.js";
 import { deploymentClock } from "./posts/clock.js";
 import { type InboxOptions, readInbox } from "./posts/inbox.js";
 import { Messages, type MessagesOptions } from "./posts/messages.js";
 import { findSent, send, sendOnce } from "./posts/sending.js";
-import { type SettledOptions, untilQuiet } from "./posts/settled.js";
+import { type SettledOptions, reportUnsentOnce, untilQuiet } from "./posts/settled.js";
 import { BrowserSubscription, withPushLock } from "./push/browser_subscription.js";
 import { servePushInPage } from "./push/in_page.js";
 import { type BrowserTarget, enablePush, type PushOptions, type WebhookTarget } from "./push/targets.js";
@@ -184,6 +184,9 @@ export class Endpoint {
     this.userRegistry = new UserRegistry(client, connection, this.address, settings.asksAboutNewDevices === true);
     this.pendingSends = new PendingSends(client, { canSignOut: this.user !== undefined });
     this.#events.listen((event) => event.kind === "post" && this.pendingSends.onStored(event.postId));
+    const unloadPrompt = new UnloadPrompt(() => this.state);
+    this.#events.listen((event) => unloadPrompt.onEvent(event));
+    void this.closed.then(() => unloadPrompt.reset());
     this.conversationCache = host.lazy && new ConversationCache(client);
     this.#client = client;
     this.#files = new Files(host, settings.store, client, connection);
@@ -702,15 +705,14 @@ export class Endpoint {
    * ```
    *
    * @throws {@link ConclaveError} `delivery-pending` if all else is done, but a stored post cannot leave: for example, a new group or a
-   * recovery waits for a member. It has the stage `recorded` in `state.posts`, and can leave only while this agent is open.
+   * recovery waits for a member. Each post is reported once, even across restarts. It stays in `state.posts`, usually with the stage
+   * `recorded`, and can leave only while this agent is open.
    * Also for an invalid option or if the endpoint closes, or the signal's reason.
    */
   async settled(options: SettledOptions = {}): Promise<void> {
     checkOptions.settled(options);
     await this.untilQuiet(options);
-    const { state } = this;
-    const unsent = withUnsentPosts(state);
-    if (unsent.length > 0 && !state.connection.isRetired) throw notLeft(unsent);
+    await reportUnsentOnce(this.state, this.exemptValues);
   }
 
   /** @internal Like `settled`, for a caller that will be woken again, and so may leave a stored post behind. */

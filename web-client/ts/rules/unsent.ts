@@ -1,17 +1,53 @@
-/** Nobody can read a stored post until it has left its device. `Endpoint.settled` and a sign-out report such posts in the same way. */
+/**
+ * Decides what leaving would cost. Nobody can read a stored post until it has left its device, so `Endpoint.settled` and a sign-out report
+ * such posts. A post can wait for an absent member indefinitely, so each of the two reports it only once (decision 0088).
+ */
 import { ConclaveError } from "./errors.js";
-import type { EndpointState } from "./events.js";
+import type { EndpointState, PostEvent } from "./events.js";
 import type { Address } from "./types.js";
 
 const NAMED_MAX = 3;
 
-/** The conversations in which a stored post has not left. */
-export function withUnsentPosts({ posts }: EndpointState): Address[] {
-  return [...new Set(posts.filter(({ stage }) => stage === "recorded").map(({ address }) => address))];
+/** The key in `Endpoint.values` of the post ids that `Endpoint.settled` has reported. */
+export const REPORTED_BY_SETTLED = "conversations/unsent/settled";
+/** The same for a sign-out. It has its own key because an app may call `settled` without showing its error to the user. */
+export const REPORTED_BY_SIGN_OUT = "conversations/unsent/sign-out";
+
+/** A recovering conversation publishes no post or signature until enough other members have answered. */
+const isRecovering = ({ conversations }: EndpointState, post: PostEvent): boolean =>
+  conversations.some(({ address }) => address === post.address);
+
+/** Returns the id of the newest unsent post of each conversation. Posts leave in order, so that post stands for those before it. */
+export function newestUnsent(state: EndpointState): Map<Address, string> {
+  const unsent = state.posts.filter(
+    (post) => post.stage === "recorded" || (post.isSigning && isRecovering(state, post)),
+  );
+  return new Map(unsent.map(({ address, postId }) => [address, postId]));
 }
 
-/** `addresses` is empty if the post is not even stored. */
+/** Returns the conversations with an unsent post whose id is not among `reported`. */
+export function withUnsentPosts(state: EndpointState, reported: readonly string[] = []): Address[] {
+  return [...newestUnsent(state)].flatMap(([address, postId]) => (reported.includes(postId) ? [] : address));
+}
+
+/** Whether leaving now would stop a conversation, and staying for another round trip or two would prevent that. */
+export function isAboutToSign(state: EndpointState): boolean {
+  return (
+    state.connection.state === "online" && state.posts.some((post) => post.isSigning && !isRecovering(state, post))
+  );
+}
+
+function describe(addresses: readonly Address[]): string {
+  const named = addresses.slice(0, NAMED_MAX).join(" and to ") || "somebody";
+  return `a post to ${named}${addresses.length > NAMED_MAX ? " and to others" : ""} has not left this device`;
+}
+
+/** The error for a post that is still on its way. `addresses` is empty if the post is not even stored. */
 export function notLeft(addresses: readonly Address[]): ConclaveError {
-  const to = addresses.slice(0, NAMED_MAX).join(" and to ") || "somebody";
-  return new ConclaveError("delivery-pending", `a post to ${to} has not left this device yet`, { retryable: true });
+  return new ConclaveError("delivery-pending", `${describe(addresses)} yet`, { retryable: true });
+}
+
+/** The one-time warning about a post that cannot leave. It is not retryable, because a retry would leave the post behind. */
+export function cannotLeave(addresses: readonly Address[], consequence: string): ConclaveError {
+  return new ConclaveError("delivery-pending", `${describe(addresses)}, and ${consequence}`);
 }

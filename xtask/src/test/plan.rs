@@ -32,6 +32,7 @@ const WAITING: &[&str] = &[
     "agents/conversation_list",
     "agents/conversations",
     "agents/examples",
+    "agents/leaving",
     "agents/object_delivery",
     "agents/object_timers",
     "agents/object_wakes",

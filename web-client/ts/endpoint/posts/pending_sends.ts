@@ -10,6 +10,7 @@ import { Deferred } from "../../rules/util/deferred.js";
 import { tooManyCalls } from "../../tabs/call_errors.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import { IN_FLIGHT_MAX } from "../../tabs/protocol.js";
+import { page } from "./unload_prompt.js";
 
 interface PendingSend {
   /** Resolves when the send leaves the list; with its error, if it has failed. */
@@ -130,6 +131,3 @@ export class PendingSends {
     }
   }
 }
-
-/** Deno has the event `beforeunload` too, but no person to ask. */
-const page = (): Window | null | undefined => globalThis.document?.defaultView;

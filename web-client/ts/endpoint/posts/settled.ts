@@ -3,7 +3,10 @@
  * The tab or process that runs the engine waits for the rest, in `owner/settled.ts`.
  */
 import { invalidOptions } from "../../rules/errors.js";
+import type { EndpointState } from "../../rules/events.js";
+import { cannotLeave, newestUnsent, REPORTED_BY_SETTLED, withUnsentPosts } from "../../rules/unsent.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
+import type { Values } from "../values.js";
 import type { PendingSends } from "./pending_sends.js";
 
 const QUIET_MS_DEFAULT = 1_000;
@@ -28,4 +31,18 @@ export async function untilQuiet(
     await pending.untilEmpty(signal);
     await client.call("settled", [quietMs], signal);
   } while (!pending.isEmpty);
+}
+
+/**
+ * Throws `delivery-pending` if a quiet endpoint has an unsent post that no earlier call has reported.
+ *
+ * @internal
+ */
+export async function reportUnsentOnce(state: EndpointState, values: Values): Promise<void> {
+  const unsent = newestUnsent(state);
+  if (unsent.size === 0 || state.connection.isRetired) return;
+  const addresses = withUnsentPosts(state, await values.get<string[]>(REPORTED_BY_SETTLED));
+  if (addresses.length === 0) return;
+  await values.put(REPORTED_BY_SETTLED, [...unsent.values()]);
+  throw cannotLeave(addresses, "will never be sent unless other members come online while this agent is open");
 }

@@ -1,0 +1,68 @@
+// Leaving a page between a post's proposal and its author's signature would stop the conversation (decision 0060).
+
+import assert from "node:assert/strict";
+import { describe, test } from "node:test";
+import { CALLS_OVER_HTTP } from "../support/deployment.mjs";
+import { programsOf } from "../support/programs.mjs";
+import { inBrowser } from "../support/suite.mjs";
+import { tabsOf } from "../support/tabs.mjs";
+import { until } from "../support/until.mjs";
+
+/** Tries to reload the page, and returns whether the browser asked first. If it did, the page stays. */
+async function asksBeforeLeaving(page) {
+  // A browser asks only if the user has interacted with the page.
+  await page.mouse.click(1, 1);
+  const asked = new Promise((resolve) => {
+    page.once("dialog", (dialog) => resolve(dialog.dismiss().then(() => true)));
+    page.once("load", () => resolve(false));
+  });
+  await page.evaluate(() => void setTimeout(() => location.reload()));
+  return asked;
+}
+
+describe("leaving a page", () => {
+  const suite = inBrowser({ shards: 1, variables: CALLS_OVER_HTTP });
+  const { tabs, open, send } = tabsOf(suite);
+  const program = programsOf(suite);
+
+  test("the browser asks, and a post needs its author, until the author's signature is published", async () => {
+    const group = "group:ann,ben,cem,dan";
+    const others = await Promise.all(["ann", "ben", "dan"].map(program));
+    const [owner] = await tabs(1, "cem", { worker: false });
+    await send(owner, group, "first");
+    await Promise.all(others.map((other) => other.close()));
+    await owner.evaluate(() => window.endpoint.settled({ quietMs: 0 }));
+
+    // This tab does not run the engine. The pages of `tabs` are images, for which Chromium never asks.
+    const page = await owner.context().newPage();
+    await page.goto(`${suite.deployment.url}/client/index.js`);
+    assert.equal(await open(page, "cem", { worker: false }), undefined);
+    const publishes = [];
+    await owner.route("**/Publish", (route) => publishes.push(route));
+    await page.evaluate(async (to) => {
+      const { conversation } = await import("/client/app.js");
+      window.view = conversation(window.endpoint, to);
+      await window.view.send("second");
+      await window.view.send("queued");
+    }, group);
+    const second = () =>
+      page.evaluate(async () => {
+        const { needsAuthor, progress } = (await window.view.load()).rows[1];
+        return { needsAuthor, isSigned: progress.signedBy.includes("agent:cem") };
+      });
+
+    const proposal = await until("the proposal to be sent", () => publishes[0]);
+    assert.equal(await asksBeforeLeaving(page), true);
+
+    await proposal.continue();
+    await until("the author to sign", async () => (await second()).isSigned);
+    assert.equal((await second()).needsAuthor, true);
+    assert.equal(await asksBeforeLeaving(page), true);
+
+    await owner.route("**/Publish", (route) => route.continue());
+    for (const route of publishes.slice(1)) await route.continue();
+    await until("the signature to be published", async () => !(await second()).needsAuthor);
+    // The post that is queued behind it could wait for days, so it is no reason to ask.
+    assert.equal(await asksBeforeLeaving(page), false);
+  });
+});
