@@ -260,6 +260,26 @@ fn a_certified_record_that_shows_a_gap_begins_a_run() {
     assert!(world.members[3].fatal.is_none());
 }
 
+/// Nothing else reveals that posts have expired. The record has an envelope of its own if it is long.
+#[test]
+fn the_record_that_begins_a_run_is_read_again_after_a_crash() {
+    let (mut world, everyone) = behind(4, 3);
+    world.crash(3);
+    assert!(world.post(0, &everyone, &"long ".repeat(4_000)));
+    let expired = world.router.log.len() as u64;
+    assert!(world.post(0, &everyone, "shows the gap"));
+    let feed = conclave_conversation::engine::Feed::Conversation(*everyone.conversation_id());
+    for _ in 0..2 {
+        world.restart(3);
+        let cursor = world.members[3].feeds[&feed];
+        world.members[3].feeds.insert(feed, cursor.max(expired));
+        while world.deliver_one(3) {}
+        assert_eq!(status(&world, 3, &everyone), MISSING);
+    }
+    world.run_out();
+    assert_eq!(world.chain(3, &everyone), world.chain(0, &everyone));
+}
+
 // A crash within a run finds the gap again: the cursor is not durable before the run ends.
 #[test]
 fn a_fenced_cursor_is_durable_only_with_the_end_of_the_run() {

@@ -130,9 +130,13 @@ impl Engine {
             self.feeds.put_back(delivered, builder);
             return taken;
         }
-        // Do not store the cursor during recovery: after a crash, rereading the feed must find the gap again. Before the
-        // conversation is stored, only a change is worth a commit.
-        if is_recovered.unwrap_or(builder.step.transitions.len() > before) {
+        // Do not store the cursor during recovery, or with the envelope that starts one: after a crash, rereading the feed
+        // must find the gap again. Before the conversation is stored, only a change is worth a commit.
+        let is_recovering = self
+            .conversations
+            .get(&id)
+            .is_some_and(|stored| !stored.is_recovered());
+        if !is_recovering && is_recovered.unwrap_or(builder.step.transitions.len() > before) {
             self.feeds.cursors().store(delivered.feed, builder);
         }
         taken
