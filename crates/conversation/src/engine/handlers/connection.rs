@@ -31,10 +31,13 @@ impl Engine {
 
     fn on_reconnected(&mut self, builder: &mut StepBuilder<'_>) {
         self.shared.outbox_mut().wake(builder);
-        for (id, conversation) in &mut self.conversations {
-            if self.topics.is_read(id) {
+        let mut ids: Vec<ConversationId> = self.conversations.keys().copied().collect();
+        ids.retain(|id| self.topics.is_read(id));
+        for id in &ids {
+            if let Some(conversation) = self.conversations.get_mut(id) {
                 conversation.on_reconnected(&mut self.shared, builder);
             }
+            self.reinvite_if_stale(id, builder.now_ms);
         }
     }
 

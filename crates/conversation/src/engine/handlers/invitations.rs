@@ -149,6 +149,20 @@ impl Engine {
         }
     }
 
+    /// Invites the members that have not signed a conversation's first post again, if their invitations may have expired.
+    ///
+    /// The backend keeps the proposal but not the invitations, and without one a member cannot find the topic. A restart
+    /// repeats them with the proposal. This covers an endpoint that stays open after its resends have run out.
+    pub(super) fn reinvite_if_stale(&mut self, id: &ConversationId, now_ms: u64) {
+        let is_beginning = self
+            .conversations
+            .get(id)
+            .is_some_and(|stored| !stored.has_begun());
+        if let Some(watched) = self.topics.get_mut(id).filter(|_| is_beginning) {
+            self.announcer.reinvite_if_stale(watched, now_ms);
+        }
+    }
+
     pub(super) fn beginning<'a>(&'a self, watched: &'a Watched) -> Beginning<'a> {
         Beginning::new(
             watched,

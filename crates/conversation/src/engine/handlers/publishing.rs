@@ -87,7 +87,8 @@ impl Engine {
                 .pacer_mut()
                 .charge_bundle(bundle, purpose, builder.now_ms);
         }
-        self.topics.get_mut(id).map(Watched::on_bundled)
+        self.topics.get_mut(id)?.on_bundled(purpose, builder.now_ms);
+        Some(())
     }
 
     /// Announces a message about heads at the end of the batch.

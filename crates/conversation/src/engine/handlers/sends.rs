@@ -188,6 +188,7 @@ impl Engine {
         if let Some(conversation) = self.conversations.get_mut(&id) {
             conversation.on_posted(&mut self.shared, builder);
         }
+        self.reinvite_if_stale(&id, builder.now_ms);
         Ok(())
     }
 

@@ -93,6 +93,10 @@ pub const STALL_WAIT_MS: u64 = 30_000;
 /// Milliseconds in a day.
 pub const DAY_MS: u64 = 86_400_000;
 
+/// The shortest time after which a running endpoint invites the members that have not signed its first post again. An
+/// invitation can notify its receiver, so this is long, but shorter than any retention period that the guides suggest.
+pub const REINVITE_AFTER_MS: u64 = 7 * DAY_MS;
+
 /// A lazy engine keeps a conversation cached for this long after its last envelope. Members send no nudge for [`AWAKE_MS`],
 /// and the rest is for their publish. A host that closes after ten quiet seconds then leaves nothing due.
 pub const QUIET_MS: u64 = AWAKE_MS + 3_000;

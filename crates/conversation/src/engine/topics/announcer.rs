@@ -1,5 +1,5 @@
-//! Decides when to publish the envelopes that accompany no message: requests for a secret, their answers, full notices,
-//! signed heads and the host's nudges. Start at `Announcer`.
+//! Decides when to publish the envelopes that accompany no message: requests for a secret, their answers, repeated
+//! invitations, full notices, signed heads and the host's nudges. Start at `Announcer`.
 //!
 //! They bypass the outbox, because they are due before a conversation is stored or has a topic. Only the fact that they
 //! are due is kept. A failed attempt is repeated with new envelopes.
@@ -63,6 +63,12 @@ impl Announcer {
     /// Makes it due to publish a nudge.
     pub(crate) fn nudge(&mut self, watched: &mut Watched) {
         watched.announcing_mut().nudge();
+        self.check(watched.id());
+    }
+
+    /// Makes it due to invite the members again, if the last invitations may have expired.
+    pub(crate) fn reinvite_if_stale(&mut self, watched: &mut Watched, now_ms: u64) {
+        watched.announcing_mut().reinvite_if_stale(now_ms);
         self.check(watched.id());
     }
 

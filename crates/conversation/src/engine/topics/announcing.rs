@@ -5,13 +5,18 @@ use std::mem::discriminant;
 use conclave_crypto::{AgentId, Randomness};
 
 use crate::binding::HeadMessage;
-use crate::engine::io::timing::{RESENDS_MAX, SEND_ATTEMPTS_MAX, answer_interval, reconnect_delay};
+use crate::engine::io::timing::{
+    REINVITE_AFTER_MS, RESENDS_MAX, SEND_ATTEMPTS_MAX, answer_interval, reconnect_delay,
+};
+use crate::engine::outbox::Purpose;
 
 /// What a conversation has to announce.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Due {
     /// Ask the first two for the secret. A beginner does so by inviting all members.
     pub(super) ask: bool,
+    /// Invite the members that have not signed the first post again.
+    pub(super) reinvite: bool,
     /// Name the secret to all members that have not signed.
     pub(super) answer_all: bool,
     /// Name the secret to these members.
@@ -43,6 +48,7 @@ impl Due {
 
     fn merge(&mut self, other: Due) {
         self.ask |= other.ask;
+        self.reinvite |= other.reinvite;
         self.answer_all |= other.answer_all;
         self.full_notice |= other.full_notice;
         self.nudge |= other.nudge;
@@ -65,6 +71,8 @@ pub(super) struct Announcing {
     asked_ms: Option<u64>,
     /// All members were just invited without a proposal, so the first proposal needs no invitations.
     has_invited: bool,
+    /// When this engine last invited the members to a first post of the local agent.
+    invited_ms: Option<u64>,
     /// How often the secret was named since the topic was opened.
     answers: u32,
     /// When the secret was last named.
@@ -120,6 +128,12 @@ impl Announcing {
         Some(doublings)
     }
 
+    /// Makes it due to invite the members again, if the last invitations are so old that they may have expired.
+    pub(super) fn reinvite_if_stale(&mut self, now_ms: u64) {
+        let is_stale = |invited_ms| now_ms.saturating_sub(invited_ms) >= REINVITE_AFTER_MS;
+        self.due.reinvite |= self.invited_ms.is_some_and(is_stale);
+    }
+
     /// When the secret was last asked for.
     pub(super) fn asked_ms(&self) -> Option<u64> {
         self.asked_ms
@@ -155,6 +169,9 @@ impl Announcing {
             self.answers += 1;
         }
         self.has_invited |= due.ask && asking_invites;
+        if due.reinvite || (due.ask && asking_invites) {
+            self.invited_ms = Some(now_ms);
+        }
         due
     }
 
@@ -163,8 +180,12 @@ impl Announcing {
         self.has_invited
     }
 
-    pub(super) fn on_bundled(&mut self) {
+    /// Notes that a bundle was made, whose first message has this `purpose`.
+    pub(super) fn on_bundled(&mut self, purpose: Purpose, now_ms: u64) {
         self.has_invited = false;
+        if purpose == Purpose::Genesis {
+            self.invited_ms = Some(now_ms);
+        }
     }
 
     pub(super) fn on_success(&mut self) {

@@ -59,13 +59,17 @@ impl<'a> Envelopes<'a> {
         let mut receivers = membership.agent_ids();
         let Some(keys) = watched.keys() else {
             let begins = self.beginning.begins_here();
-            receivers.retain(|member| due.ask && (begins || membership.is_among_first_two(member)));
+            let asks = due.ask || due.reinvite;
+            receivers.retain(|member| asks && (begins || membership.is_among_first_two(member)));
             return self.invitations(&receivers, begins, randomness);
         };
         let lacking = self.beginning.may_lack_secret();
         receivers
             .retain(|member| due.askers.contains(member) || (due.answer_all && lacking.contains(member)));
         let mut envelopes = self.invitations(&receivers, false, randomness);
+        if due.reinvite {
+            envelopes.extend(self.invitations(&self.beginning.members_to_invite(), true, randomness));
+        }
         for message in &due.head_messages {
             envelopes.push(keys.publication(&message.encode()));
         }

@@ -10,6 +10,7 @@ use super::invitation::{Applied, InvitationUpdate};
 use crate::binding::{TopicKeys, TopicSignature};
 use crate::engine::io::Ignored;
 use crate::engine::io::text::canonical;
+use crate::engine::outbox::Purpose;
 use crate::engine::protocol::TopicFacts;
 use crate::membership::Membership;
 use crate::store::rows::{Consent, WatchedConversationRow};
@@ -224,8 +225,8 @@ impl Watched {
     }
 
     /// Notes that a bundle was made, so that the next GENESIS proposal carries invitations again.
-    pub(crate) fn on_bundled(&mut self) {
-        self.announcing.on_bundled();
+    pub(crate) fn on_bundled(&mut self, purpose: Purpose, now_ms: u64) {
+        self.announcing.on_bundled(purpose, now_ms);
     }
 
     /// Notes that a post was signed or certified: makes the secret final, and drops the topic signatures once the
