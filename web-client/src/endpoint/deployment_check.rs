@@ -83,7 +83,7 @@ impl Driver {
     pub(super) async fn check_deployment(&mut self, message: &Message) -> Result<(), Failure> {
         // Any envelope may be an invitation: known agents send theirs on the direct topic.
         if let Message::Envelope(envelope) = message {
-            self.refresh_registry_keys(&envelope.delivered).await;
+            self.refresh_registry_keys(envelope).await;
         }
         // That fetch or a lookup may have found a new key.
         self.engine.trust(&self.registry.keys());

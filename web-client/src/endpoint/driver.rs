@@ -8,10 +8,9 @@ use std::collections::HashMap;
 use std::ops::ControlFlow;
 use std::rc::Rc;
 
-use conclave_conversation::binding::GapDetector;
 use conclave_conversation::engine::{
-    Batch, Choice, Context, Effect, Engine, Input, ReadId, RequestId, SendError, SendOutcome, SendRequest,
-    Step, TimerId, Transmit,
+    Batch, Choice, Context, Delivered, Effect, Engine, Input, ReadId, RequestId, SendError, SendOutcome,
+    SendRequest, Step, TimerId, Transmit,
 };
 use conclave_conversation::store::Read;
 use conclave_conversation::values::{ConversationId, DeliveryToken, PostId};
@@ -36,7 +35,7 @@ use crate::failure::{Failure, corrupt};
 use crate::observer::Observer;
 use crate::platform::{BrowserRandomness, Scope, now_ms, reply};
 use crate::store::HostStore;
-use crate::transport::{FeedEnvelope, FeedEvent, Feeds, Transport, publish, why_not_accepted};
+use crate::transport::{FeedEvent, Feeds, Transport, publish, why_not_accepted};
 
 /// The maximum number of messages per batch. Limits how long the first message waits for the last.
 const BATCH_MAX: usize = 64;
@@ -58,7 +57,7 @@ pub(super) enum Message {
     /// The feed received envelopes, or its connection changed.
     Feed(FeedEvent),
     /// An envelope that was taken from the feed.
-    Envelope(FeedEnvelope),
+    Envelope(Box<Delivered>),
     /// The host decides about an agent or an invitation. It is answered when that is stored.
     Choose(Box<Choice>, oneshot::Sender<Result<(), Failure>>),
     /// The host deletes a direct conversation. It is answered when all rows are gone.
@@ -110,7 +109,6 @@ pub(super) struct Driver {
     pub(super) local_id: AgentId,
     pub(super) local_name: AgentName,
     pub(super) pending: Pending,
-    pub(super) gap_detector: GapDetector,
     pub(super) traffic: Traffic,
     pub(super) timers: Timers,
     /// The browser's timer for the earliest deadline, and that deadline.

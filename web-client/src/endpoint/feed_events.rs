@@ -1,18 +1,18 @@
 //! Passes the subscription's events and envelopes to the engine.
 
-use conclave_conversation::engine::{Feed, Input};
+use conclave_conversation::engine::{Delivered, Input};
 
 use super::driver::{Driver, Message};
 use crate::codes::Code;
 use crate::failure::Failure;
-use crate::transport::{FeedEnvelope, FeedEvent};
+use crate::transport::FeedEvent;
 
 impl Driver {
     pub(super) fn on_feed_event(&mut self, event: FeedEvent) -> Result<(), Failure> {
         match event {
             FeedEvent::Online { router_instance_id } => {
                 self.observer.online();
-                self.on_connected(router_instance_id);
+                self.handle(Input::RouterInstance { router_instance_id });
             }
             FeedEvent::Offline { detail, retry_in_ms } => self.observer.offline(&detail, retry_in_ms),
             FeedEvent::Refused { detail } => {
@@ -28,14 +28,8 @@ impl Driver {
         Ok(())
     }
 
-    pub(super) fn on_envelope(&mut self, FeedEnvelope { delivered, kept }: FeedEnvelope) {
-        if !self.engine.is_lazy() {
-            self.mark_feeds_read();
-        }
+    pub(super) fn on_envelope(&mut self, delivered: Box<Delivered>) {
         self.traffic.on_envelope(self.engine.is_strangers(delivered.feed));
-        if delivered.feed != Feed::Invitations {
-            self.gap_detector.see_envelope(kept.0, kept.1);
-        }
         self.handle(Input::Delivered(delivered));
     }
 

@@ -19,7 +19,6 @@ mod early;
 mod ending;
 mod feed_events;
 mod forgetting;
-mod gaps;
 mod handle;
 mod history;
 mod identity;

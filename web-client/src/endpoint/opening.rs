@@ -3,7 +3,6 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use conclave_conversation::binding::GapDetector;
 use conclave_conversation::engine::{Batch, Local, OpenError};
 use conclave_crypto::AgentName;
 use futures_channel::mpsc;
@@ -15,7 +14,6 @@ use super::addresses::Addresses;
 use super::arrivals::RecentTimes;
 use super::deployment_check::DeploymentCheck;
 use super::driver::{Driver, Inbox, Message};
-use super::gaps::LAST_READ;
 use super::handle::Handle;
 use super::identity::{Applicant, Claim};
 use super::pending::{Pending, key_used_elsewhere};
@@ -120,7 +118,6 @@ pub(crate) async fn open(
         })?;
     let (progress, unfinished_posts) = ProgressTracker::open(identity.card.agent_id(), &engine);
 
-    let last_read = store.local(LAST_READ).await?.unwrap_or_default();
     let (inbox, messages) = mpsc::unbounded();
     let (feed_inbox, inbox) = (Inbox(inbox.clone()), Inbox(inbox));
     let on_feed_event = move |event| feed_inbox.send(Message::Feed(event));
@@ -144,7 +141,6 @@ pub(crate) async fn open(
         local_id: identity.card.agent_id(),
         local_name: identity.card.agent_name().clone(),
         pending: Pending::default(),
-        gap_detector: GapDetector::decode(&last_read),
         traffic: Traffic::new(),
         timers: Timers::default(),
         alarm: None,

@@ -74,19 +74,8 @@ extern "C" {
     #[wasm_bindgen(method, getter, js_name = storedMs)]
     fn stored_ms(this: &JsEnvelope) -> f64;
 
-    #[wasm_bindgen(method, getter, js_name = expiryNs)]
-    fn expiry_ns(this: &JsEnvelope) -> u64;
-
     #[wasm_bindgen(method, getter)]
     fn payload(this: &JsEnvelope) -> Vec<u8>;
-}
-
-/// One envelope of a feed.
-#[derive(Debug)]
-pub(crate) struct FeedEnvelope {
-    pub(crate) delivered: Box<Delivered>,
-    /// When the backend accepted the envelope and when it expires, in nanoseconds (0: never).
-    pub(crate) kept: (u64, u64),
 }
 
 /// An event of the subscription.
@@ -146,13 +135,8 @@ impl Feeds {
     }
 
     /// Returns the next envelope that has arrived. The feeds are served round robin.
-    pub(crate) fn take(&self) -> Option<FeedEnvelope> {
-        std::iter::from_fn(|| self.js.take()).find_map(|js| {
-            Some(FeedEnvelope {
-                delivered: Box::new(self.delivered(&js)?),
-                kept: (js.server_ns(), js.expiry_ns()),
-            })
-        })
+    pub(crate) fn take(&self) -> Option<Box<Delivered>> {
+        std::iter::from_fn(|| self.js.take()).find_map(|js| self.delivered(&js).map(Box::new))
     }
 
     /// The feed that has this number, while it is watched.

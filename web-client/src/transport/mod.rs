@@ -10,6 +10,6 @@ mod query;
 
 pub use call::Transport;
 pub(crate) use call::{CallError, ErrorKind};
-pub(crate) use feed::{FeedEnvelope, FeedEvent, Feeds};
+pub(crate) use feed::{FeedEvent, Feeds};
 pub(crate) use publish::{publish, why_not_accepted};
 pub(crate) use query::query;

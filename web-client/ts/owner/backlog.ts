@@ -22,7 +22,6 @@ export interface FeedEnvelope {
   readonly serverNs: bigint;
   /** `serverNs` on the local clock, in milliseconds since the epoch. */
   readonly storedMs: number;
-  readonly expiryNs: bigint;
   /** The data of a group message or a Welcome. Empty for other kinds, which only advance the position. */
   readonly payload: Uint8Array;
 }

@@ -292,11 +292,11 @@ export class Feed {
     if (mayBeIdle && !this.#backlog.isEmpty) this.#report({ kind: "readable" });
   }
 
-  #envelopeOf({ meta: { sequenceId, serverNs, expiryNs }, envelope }: StoredEnvelope, reading: bigint): FeedEnvelope {
+  #envelopeOf({ meta: { sequenceId, serverNs }, envelope }: StoredEnvelope, reading: bigint): FeedEnvelope {
     const payload =
       envelope?.kind === "group-message" || envelope?.kind === "welcome" ? envelope.data : new Uint8Array();
     const storedMs = Number(serverNs / 1_000_000n) - this.#connection.clockOffsetMs;
-    return { reading, instance: this.#instance, sequenceId, serverNs, storedMs, expiryNs, payload };
+    return { reading, instance: this.#instance, sequenceId, serverNs, storedMs, payload };
   }
 
   #report(event: FeedEvent): void {

@@ -39,6 +39,5 @@ export async function sweep({ handle, push, connection }: Parts, after: string):
     return unreadId === undefined ? [] : [handle.mark_due(read.topic, unreadId)];
   });
   await Promise.all(marking);
-  if (next === null) await handle.swept();
   return next ?? undefined;
 }

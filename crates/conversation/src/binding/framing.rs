@@ -1,16 +1,16 @@
-//! Encrypts content into a backend group message: an MLS PrivateMessage in which only the group id and the ciphertext
-//! vary.
+//! Encrypts content into a backend group message: an MLS PrivateMessage in which only the group id, the
+//! [`Epoch`] and the ciphertext vary.
 //!
-//! The nonce is derived from the plaintext, so each plaintext has exactly one valid frame. A retry therefore publishes the
-//! same envelope, which the backend stores once, and two plaintexts never share a nonce.
+//! The nonce is derived from the epoch and the plaintext, so together they have exactly one valid frame. A retry therefore
+//! publishes the same envelope, which the backend stores once, and two different frames never share a nonce.
 
 use conclave_crypto::hook::{self, Operation};
 use conclave_crypto::signed_message::SIGNED_MESSAGE_BYTES_MAX;
 use hmac::{Hmac, KeyInit as _, Mac};
 use sha2::{Digest, Sha256};
 
-use super::cipher::{ADDED_BYTES_MAX, Nonce, decrypt, encrypt, encrypted_length};
-use super::{ConversationTopic, Publication, TopicKeys};
+use super::cipher::{ADDED_BYTES_MAX, Nonce, decrypt, encrypt, encrypted_length, take};
+use super::{ConversationTopic, Epoch, Publication, TopicKeys};
 
 /// MLS protocol version 1.0.
 const MLS_VERSION: [u8; 2] = [0x00, 0x01];
@@ -18,14 +18,14 @@ const MLS_VERSION: [u8; 2] = [0x00, 0x01];
 const WIRE_FORMAT: [u8; 2] = [0x00, 0x02];
 /// The variable-size length header of the 16-byte group id.
 const GROUP_ID_HEADER: u8 = 16;
-/// `epoch` is always 0: the crypto crate's seals and signatures replace MLS epochs.
-const EPOCH: [u8; 8] = [0; 8];
 /// `application`.
 const CONTENT_TYPE: u8 = 0x01;
 /// The headers of empty `authenticated_data` and `encrypted_sender_data`.
 const EMPTY_VECTORS: [u8; 2] = [0, 0];
+/// Bytes before the epoch.
+const EPOCH_OFFSET: usize = 2 + 2 + 1 + 16;
 /// Bytes before the ciphertext's header.
-const PREFIX_LENGTH: usize = 2 + 2 + 1 + 16 + 8 + 1 + 2;
+const PREFIX_LENGTH: usize = EPOCH_OFFSET + 8 + 1 + 2;
 /// The longest variable-size header in use.
 const HEADER_LENGTH_MAX: usize = 4;
 
@@ -55,7 +55,7 @@ pub enum FramingError {
     /// The plaintext's length field or padding is wrong.
     #[error("the plaintext is not padded correctly")]
     Padding,
-    /// The nonce is not the one derived from the content.
+    /// The nonce is not the one derived from the epoch and the content.
     #[error("the nonce does not match the content")]
     Nonce,
     /// The content is of an unknown kind, or is malformed.
@@ -65,25 +65,25 @@ pub enum FramingError {
 
 impl TopicKeys {
     /// Encrypts and frames `content` as the `data` of a group message on the topic.
-    pub fn seal(&self, content: &[u8]) -> Vec<u8> {
-        self.seal_with(&self.nonce_for(content), content)
+    pub fn seal(&self, epoch: Epoch, content: &[u8]) -> Vec<u8> {
+        self.seal_with(&self.nonce_for(epoch, content), epoch, content)
     }
 
     /// Like [`seal`](Self::seal), together with the topic.
-    pub fn publication(&self, content: &[u8]) -> Publication {
-        Publication::new(self.topic().as_bytes().to_vec(), self.seal(content))
+    pub fn publication(&self, epoch: Epoch, content: &[u8]) -> Publication {
+        Publication::new(self.topic().as_bytes().to_vec(), self.seal(epoch, content))
     }
 
-    /// Returns the content of a group message's `data`. Verifies no signature.
+    /// Returns the content of a group message's `data`. Accepts any epoch, and verifies no signature.
     ///
     /// # Errors
     /// [`FramingError`] for any other frame. The sender is at fault: ignore the envelope and process the next.
     pub fn open(&self, frame: &[u8]) -> Result<Vec<u8>, FramingError> {
-        let (nonce, encrypted) = self.split(frame)?;
+        let (epoch, nonce, encrypted) = self.split(frame)?;
         let operation = Operation::Decode("envelope", &[&self.cipher_key, frame]);
         hook::run(operation, || {
             let plaintext = decrypt(&self.cipher_key, nonce, &frame[..PREFIX_LENGTH], encrypted)?;
-            if self.nonce_for(&plaintext) != *nonce {
+            if self.nonce_for(epoch, &plaintext) != *nonce {
                 return Err(FramingError::Nonce);
             }
             Ok(plaintext)
@@ -95,11 +95,11 @@ impl TopicKeys {
     /// # Errors
     /// [`FramingError`] if the framing is wrong.
     pub fn nonce_of(&self, frame: &[u8]) -> Result<[u8; 12], FramingError> {
-        Ok(*self.split(frame)?.0)
+        Ok(*self.split(frame)?.1)
     }
 
-    fn seal_with(&self, nonce: &Nonce, content: &[u8]) -> Vec<u8> {
-        let prefix = prefix(&self.topic());
+    fn seal_with(&self, nonce: &Nonce, epoch: Epoch, content: &[u8]) -> Vec<u8> {
+        let prefix = prefix(&self.topic(), epoch);
         let encrypted = encrypt(&self.cipher_key, nonce, &prefix, content);
         [
             &prefix[..],
@@ -110,35 +110,41 @@ impl TopicKeys {
         .concat()
     }
 
-    fn nonce_for(&self, content: &[u8]) -> Nonce {
+    /// Derives the nonce. It must cover the epoch, which is associated data: authenticating two different prefixes under one
+    /// nonce would reveal that nonce's Poly1305 key.
+    fn nonce_for(&self, epoch: Epoch, content: &[u8]) -> Nonce {
         let hmac = Hmac::<Sha256>::new_from_slice(&self.nonce_key).expect("HMAC takes a key of any length");
+        let hmac = hmac.chain_update(epoch.to_be_bytes());
         let code = hmac.chain_update(Sha256::digest(content)).finalize().into_bytes();
         std::array::from_fn(|index| code[index])
     }
 
-    fn split<'a>(&self, frame: &'a [u8]) -> Result<(&'a Nonce, &'a [u8]), FramingError> {
+    fn split<'a>(&self, frame: &'a [u8]) -> Result<(Epoch, &'a Nonce, &'a [u8]), FramingError> {
         if frame.len() > FRAME_BYTES_MAX {
             return Err(FramingError::TooLong(frame.len()));
         }
+        let mut from_epoch = frame.get(EPOCH_OFFSET..).ok_or(FramingError::Prefix)?;
+        let epoch = Epoch::from_be_bytes(take(&mut from_epoch).ok_or(FramingError::Prefix)?);
         let rest = frame
-            .strip_prefix(prefix(&self.topic()).as_slice())
+            .strip_prefix(prefix(&self.topic(), epoch).as_slice())
             .ok_or(FramingError::Prefix)?;
         let header_length = 1 << (rest.first().ok_or(FramingError::Length)? >> 6);
         let (header, ciphertext) = rest.split_at_checked(header_length).ok_or(FramingError::Length)?;
         if header != length_header(ciphertext.len()) {
             return Err(FramingError::Length);
         }
-        ciphertext.split_first_chunk().ok_or(FramingError::Length)
+        let (nonce, encrypted) = ciphertext.split_first_chunk().ok_or(FramingError::Length)?;
+        Ok((epoch, nonce, encrypted))
     }
 }
 
-fn prefix(topic: &ConversationTopic) -> Vec<u8> {
+fn prefix(topic: &ConversationTopic, epoch: Epoch) -> Vec<u8> {
     let mut prefix = Vec::with_capacity(PREFIX_LENGTH);
     prefix.extend(MLS_VERSION);
     prefix.extend(WIRE_FORMAT);
     prefix.push(GROUP_ID_HEADER);
     prefix.extend(topic.group_id());
-    prefix.extend(EPOCH);
+    prefix.extend(epoch.to_be_bytes());
     prefix.push(CONTENT_TYPE);
     prefix.extend(EMPTY_VECTORS);
     prefix
@@ -171,27 +177,31 @@ mod tests {
             [
                 "6c2b9f6d6531d77860649029cb7d6571e7e4cb2cad2156260030d4832e765f6f",
                 "005660136cc2e5dd7b04a923fe6794adbd",
-                "00c00aa458d684b95d5a9304",
-                "7e9c3f4d12fd27fdf42435bca0591a4a001a05dc4ac67637c3553d6e5f3e284d",
+                "84fc339fb587163c1116ace6",
+                "be39f837ae60baba96566723d8b3bf0546e4adc5c0361a60dbdabf1f215c85b4",
             ],
             [
                 "75f971d7f9a09eecd132ce63f8d8463138ef2532d26c226b185d3865f682fdbf",
                 "000f5c9820febd69a7797eb9229a6e5a45",
-                "0b706f93667d99e35bffe012",
-                "10c7061762f9f94e3ce80d10fa05347a31f43dd694e278683b2861041f7e21eb",
+                "a8cb130a378eb893289701ff",
+                "6e2d99c92587df0987636c69e2ff0a50d7fc0eac377932fe5681fcf5e290bade",
             ],
         ] {
             let keys = keys(secret);
             assert_eq!(hex::encode(keys.topic().as_bytes()), topic);
-            assert_eq!(hex::encode(keys.nonce_for(b"{}")), nonce);
-            assert_eq!(hex::encode(Sha256::digest(keys.seal(b"{}"))), digest);
+            let epoch = Epoch::of_post(257);
+            assert_eq!(hex::encode(keys.nonce_for(epoch, b"{}")), nonce);
+            assert_eq!(hex::encode(Sha256::digest(keys.seal(epoch, b"{}"))), digest);
         }
     }
 
     #[test]
-    fn a_member_cannot_use_the_nonce_of_another_content() {
+    fn a_member_cannot_use_the_nonce_of_another_content_or_epoch() {
         let keys = keys(&"07".repeat(32));
-        let frame = keys.seal_with(&keys.nonce_for(b"yes"), b"no");
-        assert_eq!(keys.open(&frame), Err(FramingError::Nonce));
+        let nonce = keys.nonce_for(Epoch::NONE, b"yes");
+        for (epoch, content) in [(Epoch::NONE, &b"no"[..]), (Epoch::GENESIS, b"yes")] {
+            let frame = keys.seal_with(&nonce, epoch, content);
+            assert_eq!(keys.open(&frame), Err(FramingError::Nonce));
+        }
     }
 }

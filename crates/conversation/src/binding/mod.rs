@@ -6,6 +6,7 @@
 //! | - | - |
 //! | `topic` | derives a conversation's secret, and from it the topic and the keys |
 //! | `framing` | encrypts content into an envelope of that topic |
+//! | `epoch` | marks the envelopes of the latest post, which the backend does not delete |
 //! | `content` | the kinds of content that an envelope can carry |
 //! | `message` | the outer messages of an envelope, each with its hint |
 //! | `hint` | what a member can know about a message without opening it |
@@ -16,12 +17,11 @@
 //! | `sealed_invitation` | encrypts an invitation to its receiver |
 //! | `push` | marks the envelopes that cause a push notification |
 //! | `cipher` | key derivation, padding and encryption |
-//! | `gap_detector` | detects that envelopes may have expired unread |
 
 mod cipher;
 mod content;
+mod epoch;
 mod framing;
-mod gap_detector;
 mod head;
 mod hint;
 mod invitation;
@@ -34,8 +34,8 @@ mod topic;
 
 pub(crate) use cipher::{derive_key, separated};
 pub use content::{FullNotice, TopicContent, TopicSignature};
+pub use epoch::Epoch;
 pub use framing::{FRAME_BYTES_MAX, FramingError};
-pub use gap_detector::{GapDetector, SAVED_EVERY_MS};
 pub use head::{Head, HeadMessage, HeadRole, HeadStatement, Pending};
 pub use hint::Hint;
 pub use invitation::{INVITATION_BYTES_MAX, Invitation, InvitationError, MisusedCards};

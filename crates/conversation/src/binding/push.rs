@@ -12,7 +12,7 @@ use sha2::Sha256;
 
 use super::cipher::separated;
 use super::content::NUDGE;
-use super::{ConversationTopic, Publication, TopicKeys};
+use super::{ConversationTopic, Epoch, Publication, TopicKeys};
 
 /// Whom the backend notifies of a group message. It notifies every subscriber of a Welcome, whatever this says.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -68,8 +68,9 @@ impl fmt::Debug for PushKey {
 
 impl TopicKeys {
     /// Like [`publication`](Self::publication), for content that wakes every member except the owner of `push_key`.
+    /// The envelope expires normally.
     pub fn waking_publication(&self, content: &[u8], push_key: &PushKey) -> Publication {
-        let mut envelope = self.publication(content);
+        let mut envelope = self.publication(Epoch::NONE, content);
         let sender_hmac = push_key.sender_hmac(&envelope.data);
         envelope.wakes = Wakes::Others { sender_hmac };
         envelope
@@ -80,7 +81,7 @@ impl TopicKeys {
         let random: [u8; 16] = random_array(randomness);
         Publication {
             wakes: Wakes::Programs,
-            ..self.publication(&[&[NUDGE][..], &random].concat())
+            ..self.publication(Epoch::NONE, &[&[NUDGE][..], &random].concat())
         }
     }
 }

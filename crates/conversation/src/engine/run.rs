@@ -234,7 +234,7 @@ impl Engine {
     /// Carries what the input did in the conversations to the other parts, and reports what the conversations wait for.
     fn end_step(&mut self, touched: Touched, builder: &mut StepBuilder<'_>) {
         self.bind_waiting(builder);
-        self.run_load_checks(builder);
+        self.complete_loads(builder);
         self.follow_facts(builder);
         for id in self.shared.take_recovered() {
             self.feeds.cursors().store(Feed::Conversation(id), builder);

@@ -203,6 +203,7 @@ pub fn outbound(number: u64) -> OutboundRow {
         outbound_id: id(&format!("msg_{number}")),
         conversation_id: id(CONVERSATION),
         canonical_signed_message: format!("envelope {number}"),
+        epoch: crate::binding::Epoch::GENESIS,
         attempted: false,
         disposition: Disposition::Pending,
         wire_version: conclave_crypto::WIRE_VERSION,

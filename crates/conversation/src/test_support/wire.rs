@@ -5,7 +5,7 @@ use conclave_crypto::sealed_body::Seal;
 use conclave_crypto::{EncodedSignedMessage, MessageId};
 
 use super::{Agent, history};
-use crate::binding::{Hint, HintedMessage, Publication, TopicContent, TopicKeys, short_form};
+use crate::binding::{Epoch, Hint, HintedMessage, Publication, TopicContent, TopicKeys, short_form};
 use crate::membership::Membership;
 use crate::values::Plaintext;
 
@@ -33,9 +33,9 @@ pub fn unsigned_short_form(
     short_form::write(sender, message_id, signature.as_bytes(), &seal, summary)
 }
 
-/// An envelope with these messages.
+/// An envelope with these messages, which expires normally.
 pub fn envelope(keys: &TopicKeys, messages: &[HintedMessage]) -> Publication {
-    keys.publication(&HintedMessage::join(messages))
+    keys.publication(Epoch::NONE, &HintedMessage::join(messages))
 }
 
 /// The messages in an envelope's `data`. There are none if it has other content, or does not open.

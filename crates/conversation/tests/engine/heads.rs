@@ -1,6 +1,6 @@
 //! Tests how members confirm where the history ends. Member 0 is the exporter.
 
-use conclave_conversation::binding::{Head, HeadMessage, HeadRole, HeadStatement, Pending};
+use conclave_conversation::binding::{Epoch, Head, HeadMessage, HeadRole, HeadStatement, Pending};
 use conclave_conversation::engine::limits::HEAD_ANSWER_INTERVAL_MS;
 use conclave_conversation::engine::{Input, SignedHeads};
 use conclave_conversation::values::ClosedValue;
@@ -36,7 +36,7 @@ fn signed(world: &World, since_ms: u64) -> SignedHeads {
 fn publish(world: &mut World, answer: HeadStatement) {
     let envelope = world
         .keys(&world.everyone())
-        .publication(&HeadMessage::Answer(answer).encode());
+        .publication(Epoch::NONE, &HeadMessage::Answer(answer).encode());
     world.router.append(envelope, None);
     world.settle();
 }

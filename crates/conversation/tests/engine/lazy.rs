@@ -325,21 +325,6 @@ fn invitations_that_are_not_loaded_count_against_their_beginner() {
 }
 
 #[test]
-fn a_conversation_that_is_loaded_after_a_gap_recovers() {
-    let (mut world, directs) = acquainted(1);
-    wake(&mut world);
-    let until_ms = world.now_ms;
-    tell(&mut world, CacheInput::Gap { until_ms });
-    assert!(world.post(0, &directs[0], "after the gap"));
-    assert!(
-        world.members[0]
-            .recoveries
-            .iter()
-            .any(|(_, state)| state.is_some())
-    );
-}
-
-#[test]
 fn the_quiet_time_outlasts_another_load_and_a_reset() {
     let (mut world, directs) = acquainted(1);
     let question = CacheInput::Load(*directs[0].conversation_id());

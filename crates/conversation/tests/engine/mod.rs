@@ -18,6 +18,7 @@ mod delivering;
 mod deviating;
 mod downloads;
 mod early_reads;
+mod expiry;
 mod fencing;
 mod flooding;
 mod forgetting;

@@ -1,6 +1,6 @@
 //! Tests how the members get onto one topic. Members 0 and 1 are the first two.
 
-use conclave_conversation::binding::{ConversationSecret, Invitation, TopicKeys, seal_invitation};
+use conclave_conversation::binding::{ConversationSecret, Epoch, Invitation, TopicKeys, seal_invitation};
 use conclave_conversation::engine::timing::ANSWER_INTERVAL_MS;
 use conclave_conversation::engine::{Feed, Ignored, SendError, TimerId};
 use conclave_conversation::membership::Membership;
@@ -238,7 +238,9 @@ fn a_liar_that_bridges_two_topics_cannot_make_the_group_begin() {
         world.sign_topic(1, &everyone, &topics[to]);
         for ordered in world.router.log.clone() {
             if let Ok(content) = topics[from].open(&ordered.envelope.data) {
-                world.router.append(topics[to].publication(&content), None);
+                world
+                    .router
+                    .append(topics[to].publication(Epoch::NONE, &content), None);
             }
         }
         world.settle();

@@ -1,6 +1,6 @@
 //! Tests that an invitation only makes the engine watch its conversation.
 
-use conclave_conversation::binding::{Invitation, InvitationError, Publication, seal_invitation};
+use conclave_conversation::binding::{Epoch, Invitation, InvitationError, Publication, seal_invitation};
 use conclave_conversation::engine::limits::{INVITATIONS_MAX, INVITATIONS_PER_BEGINNER_MAX};
 use conclave_conversation::engine::{Choice, Feed, Ignored};
 use conclave_conversation::membership::Membership;
@@ -145,7 +145,7 @@ fn junk_and_copies_on_a_topic_cost_no_verification_and_no_commit() {
     let pair = world.everyone();
     assert!(world.post(0, &pair, "first"));
     let copy = world.router.log.last().unwrap().envelope.clone();
-    let mut forged = world.keys(&pair).publication(b"{}");
+    let mut forged = world.keys(&pair).publication(Epoch::NONE, b"{}");
     *forged.data.last_mut().unwrap() ^= 1;
     let before = (verifications(), world.members[1].store.snapshot());
     for envelope in [

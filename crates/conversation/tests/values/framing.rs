@@ -1,4 +1,4 @@
-use conclave_conversation::binding::{FramingError, TopicKeys};
+use conclave_conversation::binding::{Epoch, FramingError, TopicKeys};
 use conclave_conversation::test_support::Conversation;
 use conclave_crypto::signed_message::SIGNED_MESSAGE_BYTES_MAX;
 use proptest::prelude::*;
@@ -8,16 +8,16 @@ fn keys() -> TopicKeys {
 }
 
 fn seal(length: usize) -> Vec<u8> {
-    keys().seal(&vec![7; length])
+    keys().seal(Epoch::NONE, &vec![7; length])
 }
 
 #[test]
-fn a_frame_is_an_mls_private_message_with_everything_but_group_and_ciphertext_fixed() {
-    let frame = seal(10);
+fn a_frame_is_an_mls_private_message_with_everything_but_group_epoch_and_ciphertext_fixed() {
+    let frame = keys().seal(Epoch::of_post(257), &[7; 10]);
     let ciphertext = &frame[34..];
     let mut expected = vec![0, 1, 0, 2, 16];
     expected.extend(keys().topic().group_id());
-    expected.extend([0; 8]);
+    expected.extend([0, 0, 0, 0, 0, 0, 1, 2]);
     expected.extend([1, 0, 0]);
     expected.extend([0x40 | (ciphertext.len() >> 8) as u8, ciphertext.len() as u8]);
     expected.extend(ciphertext);
@@ -28,6 +28,20 @@ fn a_frame_is_an_mls_private_message_with_everything_but_group_and_ciphertext_fi
 fn short_and_long_contents_read_back_from_their_frames() {
     for length in [0, 100, 16_000, 17_000, SIGNED_MESSAGE_BYTES_MAX] {
         assert_eq!(keys().open(&seal(length)), Ok(vec![7; length]));
+    }
+}
+
+#[test]
+fn a_frame_opens_under_any_epoch_and_each_epoch_has_its_own_nonce() {
+    let keys = keys();
+    let frames =
+        [Epoch::NONE, Epoch::GENESIS, Epoch::of_post(u64::MAX)].map(|epoch| keys.seal(epoch, b"yes"));
+    for (index, frame) in frames.iter().enumerate() {
+        assert_eq!(keys.open(frame), Ok(b"yes".to_vec()));
+        assert_ne!(
+            keys.nonce_of(frame),
+            keys.nonce_of(&frames[(index + 1) % frames.len()])
+        );
     }
 }
 
@@ -52,12 +66,12 @@ fn any_other_framing_of_a_message_is_refused() {
 #[test]
 fn short_contents_have_one_size_and_only_equal_ones_share_a_nonce() {
     let keys = keys();
-    let (yes, no) = (keys.seal(b"yes"), keys.seal(b"no"));
-    assert_eq!(yes, keys.seal(b"yes"));
+    let (yes, no) = (keys.seal(Epoch::NONE, b"yes"), keys.seal(Epoch::NONE, b"no"));
+    assert_eq!(yes, keys.seal(Epoch::NONE, b"yes"));
     assert_ne!(keys.nonce_of(&yes), keys.nonce_of(&no));
     assert_eq!(yes.len(), no.len());
-    assert_eq!(keys.seal(&[1; 252]).len(), yes.len());
-    assert_eq!(keys.seal(&[1; 253]).len(), yes.len() + 256);
+    assert_eq!(keys.seal(Epoch::NONE, &[1; 252]).len(), yes.len());
+    assert_eq!(keys.seal(Epoch::NONE, &[1; 253]).len(), yes.len() + 256);
 }
 
 proptest! {

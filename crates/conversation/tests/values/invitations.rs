@@ -1,6 +1,5 @@
 use conclave_conversation::binding::{
-    GapDetector, INVITATION_BYTES_MAX, Invitation, InvitationError, MisusedCards, SAVED_EVERY_MS,
-    open_invitation, seal_invitation,
+    INVITATION_BYTES_MAX, Invitation, InvitationError, MisusedCards, open_invitation, seal_invitation,
 };
 use conclave_conversation::membership::MembershipError;
 use conclave_conversation::test_support::{Agent, Conversation, history, registry};
@@ -175,28 +174,4 @@ fn a_misused_card_still_serves_its_owner_and_is_still_verified() {
         proper.verify(local, &other_registry, &history(), misused),
         Err(MembershipError::Card { index: 0 }.into())
     );
-}
-
-#[test]
-fn whoever_was_away_for_longer_than_envelopes_are_kept_may_have_missed_some() {
-    let day_ms = 86_400_000;
-    let mut detector = GapDetector::default();
-    assert!(
-        !detector.may_have_missed(u64::MAX),
-        "nothing was ever kept for a time"
-    );
-    detector.see_envelope(5, 0);
-    assert!(!detector.may_have_missed(u64::MAX), "without end");
-    detector.see_envelope(1_000_000, 1_000_000 + 30 * day_ms * 1_000_000);
-    detector.see_envelope(0, 60 * day_ms * 1_000_000);
-    assert!(detector.mark_read(day_ms), "to be saved");
-    assert!(!detector.mark_read(day_ms + 1), "not with every message");
-    assert!(detector.mark_read(day_ms + SAVED_EVERY_MS));
-    let mut again = GapDetector::decode(&detector.encode());
-    let last = day_ms + SAVED_EVERY_MS;
-    assert!(!again.may_have_missed(last + 30 * day_ms - 1));
-    assert!(again.may_have_missed(last + 30 * day_ms));
-    again.mark_read(last + 30 * day_ms);
-    assert!(!again.may_have_missed(last + 30 * day_ms));
-    assert_eq!(GapDetector::decode(b"no JSON"), GapDetector::default());
 }

@@ -1,7 +1,8 @@
 //! Tests the secret of a conversation, and the signatures that travel on its topic.
 
 use conclave_conversation::binding::{
-    ConversationSecret, FramingError, FullNotice, PushKey, TopicContent, TopicKeys, TopicSignature, Wakes,
+    ConversationSecret, Epoch, FramingError, FullNotice, PushKey, TopicContent, TopicKeys, TopicSignature,
+    Wakes,
 };
 use conclave_conversation::test_support::{Agent, Conversation, registry_key};
 use conclave_crypto::agent_card::AgentCardClaims;
@@ -138,5 +139,5 @@ fn only_the_senders_key_for_the_topic_matches_the_hmac_of_a_waking_envelope() {
     assert_eq!(envelope.wakes, under(&sender, &keys));
     assert_ne!(envelope.wakes, under(&receiver, &keys));
     assert_ne!(envelope.wakes, under(&sender, &other_keys));
-    assert_eq!(keys.publication(b"text").wakes, Wakes::Nobody);
+    assert_eq!(keys.publication(Epoch::NONE, b"text").wakes, Wakes::Nobody);
 }

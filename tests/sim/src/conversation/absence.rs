@@ -32,7 +32,6 @@ impl Unread for Waiting<'_> {
         let log = self.router.log(&reader.topic)?;
         let next = log.after(position.max(reader.last))?;
         let has_arrived = reader.instance == self.router.instance()
-            && reader.last >= log.dropped
             && next.position - reader.last <= self.page
             && next.at_us + ARRIVAL_US <= self.router.now_us;
         has_arrived.then(|| Delivered {

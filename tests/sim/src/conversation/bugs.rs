@@ -15,6 +15,8 @@ pub enum Bug {
     OrderOfItsOwn,
     /// The Router accepts a message but drops it.
     AcceptedNotOrdered,
+    /// The envelopes of a conversation's latest post expire like any others.
+    LatestPostExpires,
     /// A re-anchor does not release the lock taken under the old anchor.
     LockSurvivesReanchor,
     /// A re-anchor releases a lock, but leaves its signatures, staged record and votes in the store.

@@ -1,12 +1,14 @@
 //! Injects random background faults until it is stopped.
 
-use conclave_conversation::engine::Feed;
+use conclave_conversation::{binding::Epoch, engine::Feed};
 
 use super::{
+    bugs::Bug,
     faults::{Fault, Rates},
     history::Loss,
     world::{Future, MS, SECOND, World},
 };
+use crate::random::Random;
 
 impl World {
     /// Runs one round, in which each kind of fault may occur, and schedules the next.
@@ -16,15 +18,7 @@ impl World {
             self.restart_router();
         }
         if self.rolls(Fault::Forget) {
-            let random = &self.random;
-            self.router.forget(|entries| {
-                if random.chance(500) {
-                    random.below(entries + 1)
-                } else {
-                    entries
-                }
-            });
-            self.lose(Loss::Expiry);
+            self.expire_oldest();
         }
         if self.rolls(Fault::Offline) && self.members[member].is_online {
             self.members[member].is_online = false;
@@ -72,13 +66,35 @@ impl World {
         }
     }
 
+    /// Expires envelopes. `unexpired` maps a topic's length to the number of its newest envelopes that stay in any case.
+    pub(super) fn expire(&mut self, unexpired: impl Fn(&Random, usize) -> usize) {
+        let spares_latest_post = !self.breaks(Bug::LatestPostExpires);
+        self.router
+            .expire(spares_latest_post, |length| unexpired(&self.random, length));
+        self.lose(Loss::Expiry);
+    }
+
+    /// Expires a random number of the oldest envelopes on about half of the topics.
+    pub(super) fn expire_oldest(&mut self) {
+        self.expire(|random, length| {
+            if random.chance(500) {
+                random.below(length + 1)
+            } else {
+                length
+            }
+        });
+    }
+
     /// Writes a well-framed envelope with one wrong bit to a conversation's topic.
     fn write_garbage(&mut self) {
         let keys = self.true_keys(self.random.pick(&self.conversations).conversation_id());
-        let mut envelope = keys.publication(&self.random.next().to_be_bytes());
+        let mut envelope = keys.publication(Epoch::NONE, &self.random.next().to_be_bytes());
         let index = self.random.below(envelope.data.len());
         envelope.data[index] ^= 1;
-        self.write_junk(&envelope.topic, envelope.data.into());
+        // A wrong epoch would make the backend delete the latest post, and only dishonest members may cause that here.
+        if conclave_topiclog::Epoch::of_frame(&envelope.data) == conclave_topiclog::Epoch::default() {
+            self.write_junk(&envelope.topic, envelope.data.into());
+        }
     }
 
     /// Rewinds a member's feeds by a few messages.
@@ -99,12 +115,12 @@ impl World {
     /// Records that the Router has lost envelopes.
     pub(super) fn lose(&mut self, loss: Loss) {
         self.history.losses.push((self.history.events.len(), loss));
-        if self.host.is_some() {
-            self.tell_host_of_loss(loss);
+        if self.host.is_some() && loss == Loss::Instance {
+            self.tell_host_of_restart();
         }
         self.disturb(match loss {
             Loss::Instance => "the Router is another instance",
-            Loss::Expiry => "the Router forgets",
+            Loss::Expiry => "envelopes expire",
         });
     }
 

@@ -17,7 +17,7 @@ pub enum Fault {
     Store,
     /// The Router restarts as a new, empty instance.
     Restart,
-    /// The Router forgets the beginning of a topic, and which messages it has seen.
+    /// The oldest envelopes of a topic expire, except those of the latest post, and the Router forgets its retry identities.
     Forget,
     /// A member's network is gone for a while.
     Offline,

@@ -299,7 +299,7 @@ impl World {
         }
     }
 
-    /// Delivers a feed's next message. First reports a gap if the Router has dropped messages.
+    /// Delivers a feed's next message. Like the backend, reports nothing if earlier ones have expired.
     pub(super) fn hand(&mut self, member: usize, feed: Feed) {
         let (current, life) = (self.router.instance(), self.members[member].life);
         let is_online = self.members[member].is_online;
@@ -318,18 +318,13 @@ impl World {
         let Some(log) = self.router.log(&reader.topic) else {
             return;
         };
-        if reader.last < log.dropped {
-            reader.last = log.dropped;
-            self.history.push(self.now_us, member, Event::Gap(feed));
-            if let Feed::Conversation(conversation_id) = feed {
-                self.input(member, Input::FeedGap { conversation_id });
-            }
-            return self.due(member, feed);
-        }
         let swaps = self.bug == Some(Bug::OrderOfItsOwn) && self.random.chance(150);
         let Some(next) = log.after(reader.last) else {
             return;
         };
+        if next.position > reader.last + 1 {
+            self.history.push(self.now_us, member, Event::Gap(feed));
+        }
         let next = match log.after(next.position) {
             // The planted bug: this member gets a later message in place of the next.
             Some(later) if swaps => later.clone(),

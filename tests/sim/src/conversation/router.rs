@@ -1,4 +1,4 @@
-//! Simulates the Router, which orders each topic's messages within one instance and may drop old messages.
+//! Simulates the Router, which orders each topic's messages within one instance and expires old ones as the backend does.
 //!
 //! It has two dialects. The backend's dialect deduplicates by the bytes of retained messages and never reports a
 //! conflict. The conversation specification's dialect uses retry identities, which it may forget.
@@ -14,6 +14,7 @@ use conclave_conversation::{
     test_support::router_instance,
 };
 use conclave_crypto::{AgentId, MessageId, RouterInstanceId, SignedMessageDigest};
+use conclave_topiclog::{Epoch, shard::retention::KEPT_HEAD_BYTES};
 
 /// The bytes that name a topic. The Router knows nothing else about it.
 pub(super) type Topic = Vec<u8>;
@@ -32,8 +33,6 @@ pub(super) struct Entry {
 /// The retained entries of a topic.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Log {
-    /// The last position that is no longer kept.
-    pub(super) dropped: u64,
     pub(super) entries: VecDeque<Entry>,
     pub(super) last: u64,
     /// The data of the entries.
@@ -45,6 +44,22 @@ impl Log {
     pub(super) fn after(&self, position: u64) -> Option<&Entry> {
         let index = self.entries.partition_point(|entry| entry.position <= position);
         self.entries.get(index)
+    }
+
+    /// Deletes the first `count` entries, except those that the backend's sweep would keep.
+    fn expire(&mut self, count: usize, spares_latest_post: bool) {
+        let epochs = self.entries.iter().map(|entry| Epoch::of_frame(&entry.data));
+        let highest = epochs.max().unwrap_or_default();
+        let first_unexpired = self.entries.get(count).map_or(u64::MAX, |entry| entry.position);
+        self.entries.retain(|entry| {
+            let is_kept = entry.position >= first_unexpired
+                || (entry.position == self.last && entry.data.len() <= KEPT_HEAD_BYTES as usize)
+                || (spares_latest_post && Epoch::of_frame(&entry.data).is_spared(highest));
+            if !is_kept {
+                self.held.remove(&entry.data);
+            }
+            is_kept
+        });
     }
 }
 
@@ -90,17 +105,13 @@ impl Router {
         }
     }
 
-    /// Drops all retry identities and each topic's oldest entries. `keep` maps a topic's length to the number to keep.
-    pub(super) fn forget(&mut self, mut keep: impl FnMut(usize) -> usize) {
+    /// Drops all retry identities, and expires each topic's oldest entries. `unexpired` maps a topic's length to the number
+    /// of entries that have not expired. Only a planted bug turns `spares_latest_post` off.
+    pub(super) fn expire(&mut self, spares_latest_post: bool, mut unexpired: impl FnMut(usize) -> usize) {
         self.known.clear();
         for log in self.topics.values_mut() {
-            let kept = keep(log.entries.len());
-            while log.entries.len() > kept {
-                if let Some(dropped) = log.entries.pop_front() {
-                    log.dropped = dropped.position;
-                    log.held.remove(&dropped.data);
-                }
-            }
+            let length = log.entries.len();
+            log.expire(length - unexpired(length), spares_latest_post);
         }
     }
 

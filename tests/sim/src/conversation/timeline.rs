@@ -53,7 +53,7 @@ fn describe(event: &Event) -> Option<String> {
         }
         Event::Retired => "stops: its key is used elsewhere".to_owned(),
         Event::StaysRetired => "does not open: its key is used elsewhere".to_owned(),
-        Event::Gap(feed) => format!("is told of a gap in {feed}"),
+        Event::Gap(feed) => format!("misses expired envelopes of {feed}"),
         Event::AppliedEarly(record) => format!("applies {} early", short(record)),
         Event::Bound { post, text, .. } => format!("binds {} {text:?}", short(post)),
         Event::Sent { request, result } => format!("send {} ends: {result:?}", request.0),

@@ -5,7 +5,7 @@ use conclave_conversation::{engine::ConversationStatus, values::PostId};
 
 use super::{
     faults::{Fault, Rates},
-    history::{Event, Loss, Standing},
+    history::{Event, Standing},
     member::Reader,
     world::{MS, SECOND, World},
 };
@@ -50,8 +50,7 @@ impl World {
             if self.random.chance(self.rates.of(Fault::Restart)) {
                 self.restart_router();
             } else if self.random.chance(2 * self.rates.of(Fault::Forget)) {
-                self.router.forget(|_| 0);
-                self.lose(Loss::Expiry);
+                self.expire(|_, _| 0);
             }
         }
         true
@@ -91,7 +90,7 @@ impl World {
         let Some(engine) = &this.engine else { return false };
         let has_more = |reader: &Reader| {
             let log = self.router.log(&reader.topic);
-            log.is_some_and(|log| reader.last < log.last)
+            log.is_some_and(|log| log.after(reader.last).is_some())
         };
         this.instance() == Some(self.router.instance())
             && !this.is_batch_open

@@ -20,11 +20,6 @@ pub enum CacheInput {
     },
     /// These topics, in base64url, have push subscriptions now. A conversation stays due until its topic has one.
     Subscribed(Vec<String>),
-    /// Envelopes may have expired unread in every conversation that was last read before this time.
-    Gap {
-        /// In milliseconds on the context's clock.
-        until_ms: u64,
-    },
 }
 
 /// What a lazy engine reports.

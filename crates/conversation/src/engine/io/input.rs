@@ -160,7 +160,9 @@ pub enum Input {
     /// The newest envelopes of one feed that is far behind, oldest first. Their posts become a
     /// [`Preview`](super::Effect::Preview). Each envelope must still be [`Delivered`](Self::Delivered) in its turn.
     Newest(Vec<Delivered>),
-    /// Messages between a conversation's cursor and the next delivered message may have expired.
+    /// The specification's Router reports `feed_gap`: messages after a conversation's cursor may have been dropped.
+    ///
+    /// The backend never reports this. It keeps the latest post instead, and that post's head record reveals the gap.
     FeedGap {
         /// The conversation.
         conversation_id: ConversationId,

@@ -44,7 +44,6 @@ impl Engine {
                     cache.on_subscribed(&topic, builder.now_ms);
                 }
             }
-            CacheInput::Gap { until_ms } => cache.on_gap(until_ms),
         }
     }
 

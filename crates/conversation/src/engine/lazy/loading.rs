@@ -166,17 +166,13 @@ impl Engine {
         Ok(())
     }
 
-    /// Starts a recovery or sends a nudge where a newly loaded conversation needs one. Both wait for a connection to the
-    /// Router.
-    pub(crate) fn run_load_checks(&mut self, builder: &mut StepBuilder<'_>) {
+    /// Sends a nudge in each newly loaded conversation that needs one, once the Router has been reached.
+    pub(crate) fn complete_loads(&mut self, builder: &mut StepBuilder<'_>) {
         let (Some(cache), Some(_)) = (&mut self.cache, self.shared.instance()) else {
             return;
         };
-        for (id, checks) in cache.take_load_checks(builder.now_ms) {
-            if checks.has_gap {
-                self.on_gap(&id, builder);
-            }
-            if checks.is_nudge_due {
+        for (id, is_nudge_due) in cache.complete_loads(builder.now_ms) {
+            if is_nudge_due {
                 self.nudge_one(&id, builder);
             }
             self.show_waits(Touched::One(id), builder);

@@ -1,7 +1,7 @@
 //! Chooses the messages of one conversation that leave in one atomic publish (decision 0032). Start at `Bundle::cut`.
 
 use super::message::{Message, Purpose};
-use crate::binding::{HintedMessage, Publication, PushKey, TopicKeys};
+use crate::binding::{Epoch, HintedMessage, Publication, PushKey, TopicKeys};
 use crate::engine::io::RouterKind;
 use crate::engine::io::limits::BUNDLE_BYTES_MAX;
 
@@ -41,9 +41,10 @@ impl Bundle {
         for run in messages.chunk_by(|one, next| one.shares_envelope() && next.shares_envelope()) {
             carriers.resize(carriers.len() + run.len(), envelopes.len());
             let content = HintedMessage::join(run.iter().map(|message| message.hinted()));
+            let epoch = run.iter().map(|message| message.epoch()).max();
             envelopes.push(match run[0].purpose() {
                 Purpose::Notice => keys.waking_publication(&content, push_key),
-                _ => keys.publication(&content),
+                _ => keys.publication(epoch.unwrap_or(Epoch::NONE), &content),
             });
         }
         Some(Bundle {
@@ -100,7 +101,14 @@ mod tests {
         let action = ActionHash::from_bytes([1; 32]);
         let signed = Conversation::new(2).action_signature(0, action).encoded().clone();
         let hinted = HintedMessage::new(Hint::Signature(action), vec![0; form_bytes]);
-        Message::new(0, signed.clone(), hinted, signed.into(), Purpose::Ordinary)
+        Message::new(
+            0,
+            signed.clone(),
+            hinted,
+            signed.into(),
+            Purpose::Ordinary,
+            Epoch::NONE,
+        )
     }
 
     fn cut(leading: Vec<Publication>, ready: &[&Message]) -> Bundle {

@@ -3,7 +3,7 @@
 use conclave_crypto::{AgentId, EncodedSignedMessage, MessageId};
 
 use super::echoes::Echo;
-use crate::binding::{Hint, HintedMessage};
+use crate::binding::{Epoch, Hint, HintedMessage};
 use crate::engine::io::limits::SHARING_MESSAGE_BYTES_MAX;
 use crate::engine::io::text::message_text;
 use crate::outer_message::OuterMessage;
@@ -31,6 +31,7 @@ pub(super) struct Message {
     /// The same message as it travels.
     hinted: HintedMessage,
     purpose: Purpose,
+    epoch: Epoch,
     /// The content, until the message's echo is expected. `None` if the echo is of no use, or after a restart.
     plaintext: Option<Plaintext>,
     /// Whether a bundle with this message failed.
@@ -47,6 +48,7 @@ impl Message {
         hinted: HintedMessage,
         plaintext: Plaintext,
         purpose: Purpose,
+        epoch: Epoch,
     ) -> Self {
         // We have the record or the post that we send, so its echo is dropped by its hint.
         let is_known = matches!(hinted.hint(), Hint::Copy(_) | Hint::Head(_) | Hint::Notice(..));
@@ -55,6 +57,7 @@ impl Message {
             signed,
             hinted,
             purpose,
+            epoch,
             plaintext: (!is_known).then_some(plaintext),
             is_split_off: false,
             is_attempted: false,
@@ -73,6 +76,7 @@ impl Message {
             signed,
             hinted,
             purpose,
+            epoch: row.epoch,
             plaintext: None,
             is_split_off: false,
             is_attempted: row.attempted,
@@ -97,6 +101,10 @@ impl Message {
 
     pub(super) fn purpose(&self) -> Purpose {
         self.purpose
+    }
+
+    pub(super) fn epoch(&self) -> Epoch {
+        self.epoch
     }
 
     pub(super) fn is_attempted(&self) -> bool {
@@ -147,6 +155,7 @@ impl Message {
             outbound_id: self.id(),
             conversation_id: *conversation,
             canonical_signed_message: message_text(&self.signed),
+            epoch: self.epoch,
             attempted: self.is_attempted,
             disposition: Disposition::Pending,
             wire_version: self.signed.version(),

@@ -17,7 +17,7 @@ use litemap::LiteMap;
 use self::drain::Queue;
 use self::echoes::Echoes;
 use self::message::Message;
-use crate::binding::{Hint, HintedMessage, Publication, PushKey, TopicKeys};
+use crate::binding::{Epoch, Hint, HintedMessage, Publication, PushKey, TopicKeys};
 use crate::engine::io::limits::BUNDLE_MESSAGES_MAX;
 use crate::engine::io::timing::RttEstimator;
 use crate::engine::io::{AttemptId, Fatal, RouterKind, SendOutcome, StepBuilder, take};
@@ -89,8 +89,10 @@ impl Outbox {
         hinted: HintedMessage,
         plaintext: Plaintext,
         purpose: Purpose,
+        epoch: Epoch,
     ) -> OutboundRow {
-        let message = Message::new(take(&mut self.next_sequence), signed, hinted, plaintext, purpose);
+        let sequence = take(&mut self.next_sequence);
+        let message = Message::new(sequence, signed, hinted, plaintext, purpose, epoch);
         let row = message.row(&conversation);
         self.push(conversation, message);
         row

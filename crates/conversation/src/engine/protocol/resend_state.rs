@@ -1,8 +1,8 @@
 //! Suppresses needless resends of messages that are on the topic already. Start at `ResendState`.
 //!
-//! A proposal that was read back stays on the topic for the backend's retention time, so a copy helps no absent member.
+//! A proposal that was read back stays on the topic until a later post is proposed, so a copy helps no absent member.
 //! Without this, a program that starts anew for each webhook would resend at every start. Resends resume when another
-//! member writes. That covers a member that returns after the retention time, because it asks to catch up.
+//! member writes.
 
 use crate::values::ActionHash;
 
@@ -67,7 +67,7 @@ impl ResendState {
         }
     }
 
-    /// Decides whether a new local post brings a copy of the open proposal. The earlier copies may have expired.
+    /// Decides whether a new local post brings a copy of the open proposal. The earlier invitations may have expired.
     pub(super) fn on_post(&mut self) -> bool {
         let is_withheld = matches!(self.phase, Phase::Withholding(_));
         if is_withheld {

@@ -6,7 +6,7 @@ use conclave_crypto::{AgentCard, AgentId, Randomness};
 
 use super::announcing::Due;
 use super::beginning::Beginning;
-use crate::binding::{FullNotice, Invitation, Publication, PushKey, TopicKeys, seal_invitation};
+use crate::binding::{Epoch, FullNotice, Invitation, Publication, PushKey, TopicKeys, seal_invitation};
 use crate::engine::io::Local;
 use crate::engine::outbox::Purpose;
 use crate::values::GROUP_MEMBERS_MIN;
@@ -47,7 +47,7 @@ impl<'a> Envelopes<'a> {
             envelopes = self.invitations(&self.beginning.members_to_invite(), true, randomness);
         }
         for signature in self.beginning.signatures_to_show(keys, &self.local.key) {
-            envelopes.push(keys.publication(&signature.encode()));
+            envelopes.push(keys.publication(Epoch::GENESIS, &signature.encode()));
         }
         envelopes
     }
@@ -71,14 +71,14 @@ impl<'a> Envelopes<'a> {
             envelopes.extend(self.invitations(&self.beginning.members_to_invite(), true, randomness));
         }
         for message in &due.head_messages {
-            envelopes.push(keys.publication(&message.encode()));
+            envelopes.push(keys.publication(Epoch::NONE, &message.encode()));
         }
         if due.nudge {
             envelopes.push(keys.nudge(randomness));
         }
         if due.full_notice && !watched.is_read() {
             let notice = FullNotice::sign(membership, self.beginning.records(), &self.local.key);
-            envelopes.extend(notice.map(|notice| keys.publication(&notice.encode())));
+            envelopes.extend(notice.map(|notice| keys.publication(Epoch::NONE, &notice.encode())));
         }
         envelopes
     }

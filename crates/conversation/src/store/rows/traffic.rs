@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Feed;
 use crate::binding::ConversationSecret;
+use crate::binding::Epoch;
 use crate::store::{Key, Row, Table};
 use crate::values::{ConversationId, RecordHash};
 
@@ -30,6 +31,8 @@ pub struct OutboundRow {
     pub conversation_id: ConversationId,
     /// The envelope.
     pub canonical_signed_message: String,
+    /// The epoch under which the message is published. It is stored so that a retry after a restart keeps it.
+    pub epoch: Epoch,
     /// Whether a send was ever attempted.
     pub attempted: bool,
     /// The envelope's state.

@@ -1,6 +1,6 @@
 //! Lets tests inspect sent messages and stored history, and inject hand-built messages.
 
-use conclave_conversation::binding::{HintedMessage, TopicKeys, TopicSignature};
+use conclave_conversation::binding::{Epoch, HintedMessage, TopicKeys, TopicSignature};
 use conclave_conversation::engine::history;
 use conclave_conversation::membership::Membership;
 use conclave_conversation::outer_message::{open_outer_message, seal_outer_message};
@@ -82,7 +82,8 @@ impl World {
     pub(crate) fn sign_topic(&mut self, signer: usize, membership: &Membership, keys: &TopicKeys) {
         let signature =
             TopicSignature::sign(membership, keys, &self.members[signer].agent.key).expect("a member");
-        self.router.append(keys.publication(&signature.encode()), None);
+        self.router
+            .append(keys.publication(Epoch::GENESIS, &signature.encode()), None);
     }
 
     /// The keys that honest members use.

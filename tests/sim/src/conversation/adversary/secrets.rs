@@ -1,7 +1,9 @@
 //! Lies about a conversation's secret. Only one of the first two should be believed, but every Byzantine member tries.
 
 use conclave_conversation::{
-    binding::{ConversationSecret, Invitation, Publication, TopicKeys, TopicSignature, seal_invitation},
+    binding::{
+        ConversationSecret, Epoch, Invitation, Publication, TopicKeys, TopicSignature, seal_invitation,
+    },
     membership::Membership,
     test_support,
     values::ConversationId,
@@ -90,7 +92,9 @@ impl World {
         else {
             return;
         };
-        let carry = |from: &TopicKeys, to: &TopicKeys| Some(to.publication(&from.open(&envelope.data).ok()?));
+        let carry = |from: &TopicKeys, to: &TopicKeys| {
+            Some(to.publication(Epoch::NONE, &from.open(&envelope.data).ok()?))
+        };
         if let Some(copy) = carry(true_keys, false_keys).or_else(|| carry(false_keys, true_keys)) {
             self.publish(&copy);
         }
@@ -102,7 +106,7 @@ impl World {
             if let Some(signature) =
                 TopicSignature::sign(&self.conversations[0], keys, &self.members[member].agent.key)
             {
-                self.publish(&keys.publication(&signature.encode()));
+                self.publish(&keys.publication(Epoch::GENESIS, &signature.encode()));
             }
         }
     }

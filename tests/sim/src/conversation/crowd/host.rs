@@ -16,7 +16,7 @@ use conclave_crypto::base64url;
 use super::AGENT;
 use crate::conversation::{
     bugs::Bug,
-    history::{Event, Loss},
+    history::Event,
     router::Topic,
     sleepers::{DAY, QUIET_US, Webhooks},
     visits::LOOK_US,
@@ -48,8 +48,6 @@ pub(in crate::conversation) struct Host {
     /// The number of the alarm that is set.
     alarm: u64,
     must_sweep: bool,
-    /// When the Router last dropped envelopes, on the agent's clock.
-    gap_until_ms: u64,
 }
 
 impl Host {
@@ -60,7 +58,6 @@ impl Host {
             subscribing: Vec::new(),
             alarm: 0,
             must_sweep: false,
-            gap_until_ms: 0,
         }
     }
 }
@@ -126,15 +123,9 @@ impl World {
     /// Tells a new engine what the last one may not have committed.
     pub(in crate::conversation) fn on_lazy_opened(&mut self) {
         self.plan_call(LOOK_US, Call::Look(self.members[AGENT].life));
-        self.tell_gap();
         for input in self.host().inbox.clone() {
             self.input(AGENT, input);
         }
-    }
-
-    fn tell_gap(&mut self) {
-        let until_ms = self.host().gap_until_ms;
-        self.input(AGENT, Input::Cache(CacheInput::Gap { until_ms }));
     }
 
     /// Sends the webhooks for an envelope that the Router has stored.
@@ -157,17 +148,10 @@ impl World {
         }
     }
 
-    pub(in crate::conversation) fn tell_host_of_loss(&mut self, loss: Loss) {
-        match loss {
-            Loss::Instance => {
-                self.members[AGENT].subscribed.clear();
-                self.plan_sweep();
-            }
-            Loss::Expiry => {
-                self.host().gap_until_ms = self.members[AGENT].clock(self.now_us);
-                self.tell_gap();
-            }
-        }
+    /// Drops the push subscriptions, because a new Router instance has none.
+    pub(in crate::conversation) fn tell_host_of_restart(&mut self) {
+        self.members[AGENT].subscribed.clear();
+        self.plan_sweep();
     }
 
     fn look(&mut self) {

@@ -54,18 +54,9 @@ pub(crate) struct ConversationFacts {
     pub(crate) lacks_room: bool,
 }
 
-/// The results of two checks that run once after each load.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct LoadChecks {
-    /// Envelopes may have expired unread, so it must catch up.
-    pub(crate) has_gap: bool,
-    /// Nothing has happened for a day, so a member may have missed its webhook.
-    pub(crate) is_nudge_due: bool,
-}
-
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Phase {
-    /// The [`LoadChecks`] have not run yet. They wait for a connection to the Router.
+    /// The check for a due nudge has not run yet. It waits for a connection to the Router.
     JustLoaded,
     Cached,
     /// It is evicted at the end of the batch, unless it is used before that. Has the values for its final summary.
@@ -192,16 +183,13 @@ impl CacheEntry {
         }
     }
 
-    /// Returns the checks' results, once for each load. A topic that was last read before `gap_until_ms` may have a gap.
-    pub(super) fn take_load_checks(&mut self, gap_until_ms: u64, now_ms: u64) -> Option<LoadChecks> {
+    /// Completes the load, once. Returns whether a nudge is due: nothing has happened for a day, so a member may have
+    /// missed its webhook.
+    pub(super) fn complete_load(&mut self, now_ms: u64) -> Option<bool> {
         (self.phase == Phase::JustLoaded).then(|| {
             self.phase = Phase::Cached;
             // Reading our own nudge back counts as activity, so no second one follows within a day.
-            let is_nudge_due = self.due.since_ms.max(self.read_to.active_ms) + DAY_MS <= now_ms;
-            LoadChecks {
-                has_gap: self.read_to.at_ms < gap_until_ms,
-                is_nudge_due,
-            }
+            self.due.since_ms.max(self.read_to.active_ms) + DAY_MS <= now_ms
         })
     }
 

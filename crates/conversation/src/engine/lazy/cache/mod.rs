@@ -36,7 +36,7 @@ use crate::store::transition::KeepSummary;
 use crate::store::{Key, Read, Source, Table};
 use crate::values::ConversationId;
 
-pub(crate) use self::entry::{CacheEntry, ConversationFacts, LoadChecks, Pressure};
+pub(crate) use self::entry::{CacheEntry, ConversationFacts, Pressure};
 
 /// Conversations with more tries than this are loaded one at a time, to learn which of them causes the resets.
 const TRUSTED_TRIES_MAX: u32 = 2;
@@ -69,8 +69,6 @@ pub(crate) struct ConversationCache {
     /// Otherwise a stranger could starve the due queue, because any member's invitation loads its conversation on demand.
     scheduled: Vec<ConversationId>,
     due_queue: DueQueue,
-    /// Envelopes may have expired unread on each topic that was last read before this time.
-    gap_until_ms: u64,
     phase: Phase,
 }
 
@@ -85,7 +83,6 @@ impl ConversationCache {
             chosen: Vec::new(),
             scheduled: Vec::new(),
             due_queue: DueQueue::default(),
-            gap_until_ms: 0,
             phase: Phase::Waiting(None),
         };
         cache.due_queue.on_added(0);
@@ -267,15 +264,11 @@ impl ConversationCache {
         })
     }
 
-    pub(crate) fn on_gap(&mut self, until_ms: u64) {
-        self.gap_until_ms = self.gap_until_ms.max(until_ms);
-    }
-
-    /// Returns the conversations that were loaded since the last call, each with the results of its checks.
-    pub(crate) fn take_load_checks(&mut self, now_ms: u64) -> Vec<(ConversationId, LoadChecks)> {
-        let (entries, gap_until_ms) = (self.entries.iter_mut(), self.gap_until_ms);
-        entries
-            .filter_map(|(id, entry)| Some((*id, entry.take_load_checks(gap_until_ms, now_ms)?)))
+    /// Returns the conversations that were loaded since the last call, each with whether a nudge is due.
+    pub(crate) fn complete_loads(&mut self, now_ms: u64) -> Vec<(ConversationId, bool)> {
+        self.entries
+            .iter_mut()
+            .filter_map(|(id, entry)| Some((*id, entry.complete_load(now_ms)?)))
             .collect()
     }
 

@@ -3,6 +3,7 @@
 use conclave_crypto::AgentId;
 
 use super::{Conversation, Fact, Shared};
+use crate::binding::Epoch;
 use crate::engine::io::{Ignored, RecoveryReason, StepBuilder, TimerId};
 use crate::engine::protocol::recovery::{Resume, Run, Task, Work};
 use crate::values::{
@@ -71,7 +72,12 @@ impl Conversation {
             if let Some(own) = signers.get(&shared.local_id)
                 && !resume.is_pending(&own.encoded().to_canonical_bytes())
             {
-                shared.enqueue(&self.membership, own.encoded().clone().into(), None, builder);
+                shared.enqueue(
+                    &self.membership,
+                    own.encoded().clone().into(),
+                    Epoch::NONE,
+                    builder,
+                );
             }
         }
     }
@@ -250,7 +256,7 @@ impl Conversation {
             Task::Request => {
                 let packet: DirectPacket = run.request().clone().into();
                 let at_ms = builder.now_ms + run.retry_delay_ms(builder.randomness);
-                shared.enqueue(&self.membership, packet.into(), None, builder);
+                shared.enqueue(&self.membership, packet.into(), Epoch::NONE, builder);
                 builder.set_timer(timer, at_ms);
             }
             Task::Settle => {

@@ -1,7 +1,7 @@
 //! Stages the locked action's record, votes for it and certifies it. Start at `evaluate`.
 
 use super::{Conversation, Fact, Shared};
-use crate::binding::HintedMessage;
+use crate::binding::{Epoch, HintedMessage};
 use crate::certificates::VerifiedEvidence;
 use crate::engine::io::{Delivery, Effect, Ignored, RecoveryReason, Stage, StepBuilder, take};
 use crate::engine::protocol::durability::{ActionProgress, Due};
@@ -96,7 +96,8 @@ impl Conversation {
             return shared.fail_own_value("a staged record does not assemble");
         };
         let packet: DirectPacket = copy.to_value().into();
-        shared.enqueue(&self.membership, packet.into(), Some(*record_hash), builder);
+        let epoch = Epoch::of_post(staged.ordinal().unwrap_or(self.chain.records()));
+        shared.enqueue_copy(&self.membership, packet.into(), epoch, *record_hash, builder);
     }
 
     /// Certifies the locked action. One transition stores the new head, all evidence, and the completion or delivery.

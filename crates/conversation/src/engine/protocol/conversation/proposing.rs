@@ -1,6 +1,7 @@
 //! Proposes the oldest local post, resends the proposal, and proposes again at a new head. Start at `propose`.
 
 use super::{Conversation, Fact, Shared};
+use crate::binding::Epoch;
 use crate::engine::io::{StepBuilder, TimerId};
 use crate::engine::protocol::authoring::{Dependency, Resend, action_at_head};
 use crate::engine::protocol::recovery::Resume;
@@ -119,15 +120,21 @@ impl Conversation {
         let Some(proposal) = self.authoring.plaintext() else {
             return;
         };
+        // A lock shows that the topic has a proposal for this position, which the backend keeps. Later copies may expire.
+        let epoch = if self.is_locked() {
+            Epoch::NONE
+        } else {
+            Epoch::of_post(self.chain.records())
+        };
         let Some(head) = self.recent.head() else {
-            return shared.enqueue_genesis(&self.membership, proposal.clone(), builder);
+            return shared.enqueue_genesis(&self.membership, proposal.clone(), epoch, builder);
         };
         let anchor = self.chain.anchor(head.record().anchor_hash());
         let Some(record) = anchor.and_then(|anchor| head.certified(anchor, &self.membership)) else {
             return shared.fail_own_value("the head does not assemble");
         };
         let packet: DirectPacket = record.to_value().into();
-        shared.enqueue(&self.membership, packet.into(), None, builder);
-        shared.enqueue(&self.membership, proposal.clone(), None, builder);
+        shared.enqueue(&self.membership, packet.into(), epoch, builder);
+        shared.enqueue(&self.membership, proposal.clone(), epoch, builder);
     }
 }

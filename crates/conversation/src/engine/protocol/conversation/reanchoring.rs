@@ -3,6 +3,7 @@
 use conclave_crypto::{AgentId, RouterInstanceId};
 
 use super::{Conversation, Fact, Shared};
+use crate::binding::Epoch;
 use crate::certificates::{SignerMap, Subject, VerifiedEvidence};
 use crate::engine::io::text::utf8;
 use crate::engine::io::{Ignored, RecoveryReason, StepBuilder};
@@ -105,7 +106,12 @@ impl Conversation {
 
     fn send_own_vote(&self, instance: RouterInstanceId, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         if let Some(vote) = self.candidates.own_vote(instance, &self.chain, &shared.local_id) {
-            shared.enqueue(&self.membership, vote.encoded().clone().into(), None, builder);
+            shared.enqueue(
+                &self.membership,
+                vote.encoded().clone().into(),
+                Epoch::NONE,
+                builder,
+            );
         }
     }
 
@@ -304,7 +310,7 @@ impl Conversation {
     fn relay(&self, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
         if let RouterAnchor::Completed(completed) = self.chain.current_anchor().value() {
             let packet: DirectPacket = (**completed).clone().into();
-            shared.enqueue(&self.membership, packet.into(), None, builder);
+            shared.enqueue(&self.membership, packet.into(), Epoch::NONE, builder);
         }
     }
 }

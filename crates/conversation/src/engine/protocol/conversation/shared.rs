@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use conclave_crypto::{AgentId, RegistryKeys, RouterInstanceId};
 
 use super::facts::Fact;
-use crate::binding::HintedMessage;
+use crate::binding::{Epoch, HintedMessage};
 use crate::certificates::{EvidenceMemory, VerifiedEvidence};
 use crate::engine::io::{Fatal, Local, StepBuilder};
 use crate::engine::outbox::{Outbox, Purpose};
@@ -161,10 +161,30 @@ impl Shared {
         &mut self,
         membership: &Membership,
         plaintext: Plaintext,
-        obligation: Option<RecordHash>,
+        epoch: Epoch,
         builder: &mut StepBuilder<'_>,
     ) {
-        self.seal_and_enqueue(membership, plaintext, Purpose::Ordinary, obligation, builder);
+        self.seal_and_enqueue(membership, plaintext, Purpose::Ordinary, epoch, None, builder);
+    }
+
+    /// Like [`enqueue`](Self::enqueue), for the copy of a staged record. Attaches the message to that record's obligation.
+    pub(super) fn enqueue_copy(
+        &mut self,
+        membership: &Membership,
+        plaintext: Plaintext,
+        epoch: Epoch,
+        record_hash: RecordHash,
+        builder: &mut StepBuilder<'_>,
+    ) {
+        let obligation = Some(record_hash);
+        self.seal_and_enqueue(
+            membership,
+            plaintext,
+            Purpose::Ordinary,
+            epoch,
+            obligation,
+            builder,
+        );
     }
 
     /// Like [`enqueue`](Self::enqueue), for a GENESIS proposal, which is published together with invitations.
@@ -172,9 +192,10 @@ impl Shared {
         &mut self,
         membership: &Membership,
         plaintext: Plaintext,
+        epoch: Epoch,
         builder: &mut StepBuilder<'_>,
     ) {
-        self.seal_and_enqueue(membership, plaintext, Purpose::Genesis, None, builder);
+        self.seal_and_enqueue(membership, plaintext, Purpose::Genesis, epoch, None, builder);
     }
 
     /// Like [`enqueue`](Self::enqueue), for the notice of a local post.
@@ -185,7 +206,7 @@ impl Shared {
         builder: &mut StepBuilder<'_>,
     ) {
         let notice = Plaintext::Notice(Box::new(post.clone()));
-        self.seal_and_enqueue(membership, notice, Purpose::Notice, None, builder);
+        self.seal_and_enqueue(membership, notice, Purpose::Notice, Epoch::NONE, None, builder);
     }
 
     /// Like [`enqueue`](Self::enqueue), for an answer to a member's catch-up request. Charges the asker's budget.
@@ -197,7 +218,7 @@ impl Shared {
         builder: &mut StepBuilder<'_>,
     ) {
         let purpose = Purpose::Answer(asker.agent());
-        let bytes = self.seal_and_enqueue(membership, plaintext, purpose, None, builder);
+        let bytes = self.seal_and_enqueue(membership, plaintext, purpose, Epoch::NONE, None, builder);
         self.answer_budget.charge(asker, bytes as u64, builder.now_ms);
     }
 
@@ -207,6 +228,7 @@ impl Shared {
         membership: &Membership,
         plaintext: Plaintext,
         purpose: Purpose,
+        epoch: Epoch,
         obligation: Option<RecordHash>,
         builder: &mut StepBuilder<'_>,
     ) -> usize {
@@ -240,6 +262,7 @@ impl Shared {
             hinted,
             plaintext,
             purpose,
+            epoch,
         );
         match obligation {
             None => builder.commit(Enqueue { outbound }),

@@ -6,6 +6,7 @@
 use conclave_crypto::{AgentId, EncodedSignedMessage};
 
 use super::{Conversation, Fact, Shared};
+use crate::binding::Epoch;
 use crate::certificates::{SignerMap, Subject, VerifiedEvidence, verify_evidence};
 use crate::engine::io::{Ignored, StepBuilder};
 use crate::engine::protocol::durability::ActionProgress;
@@ -66,7 +67,8 @@ impl Conversation {
             return;
         };
         locked.add_and_store(&signed, builder);
-        shared.enqueue(&self.membership, signed.encoded().clone().into(), None, builder);
+        let epoch = Epoch::of_post(self.chain.records());
+        shared.enqueue(&self.membership, signed.encoded().clone().into(), epoch, builder);
         shared.tell(&self.membership, Fact::Made);
     }
 

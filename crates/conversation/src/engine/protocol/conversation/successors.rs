@@ -7,6 +7,7 @@
 use conclave_crypto::AgentId;
 
 use super::{Conversation, Shared};
+use crate::binding::Epoch;
 use crate::certificates::{Subject, VerifiedEvidence, conversion_votes};
 use crate::engine::io::{Ignored, StepBuilder};
 use crate::engine::protocol::answering::Asker;
@@ -35,7 +36,7 @@ impl Conversation {
                 Some(requester) => {
                     shared.enqueue_answer(&self.membership, plaintext, Asker::Again(requester), builder)
                 }
-                None => shared.enqueue(&self.membership, plaintext, None, builder),
+                None => shared.enqueue(&self.membership, plaintext, Epoch::NONE, builder),
             }
         }
     }

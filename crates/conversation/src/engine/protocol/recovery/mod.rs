@@ -6,9 +6,10 @@
 //!
 //! - the conversation is not anchored to the current Router instance (it re-anchors);
 //! - it is, but the instance changed while the endpoint was connected or since the feed was last read (it catches up);
-//! - the transport reports that messages after the cursor may have expired
+//! - the specification's Router reports that it has dropped messages after the cursor
 //!   ([`Input::FeedGap`](crate::engine::Input::FeedGap));
-//! - a valid, unknown certified record arrives that does not extend the head.
+//! - a valid, unknown certified record arrives that does not extend the head. This is how a member finds out that posts
+//!   have expired unread, because the backend keeps the record that precedes the latest proposal.
 //!
 //! A cold start needs no run if the anchor and the cursor both name the current instance: the feed resumes at the
 //! stored cursor, so nothing is missing. That is why a fenced conversation's cursor is stored only when its run ends.
