@@ -144,6 +144,20 @@ fn programs_that_sleep_finish_every_post_and_then_fall_silent() {
     run_scenario(Scenario::Sleepers, 3, 0);
 }
 
+#[test]
+fn honest_members_that_leave_in_mid_post_certify_every_post_although_envelopes_expire() {
+    for members in [2, 4] {
+        run_scenario(Scenario::Churn, members, 0);
+    }
+}
+
+#[test]
+fn finds_a_latest_post_that_expires() {
+    let report = find_in(Some(Scenario::Churn), Bug::LatestPostExpires, 2, 0, "none", 1);
+    let mut violations = report.outcome.violations.iter();
+    assert!(violations.any(|found| found.checker == "liveness"), "{report}");
+}
+
 /// Runs seeds with many posts, and returns how much they count under each name.
 fn run_long(seeds: RangeInclusive<u64>, members: usize, byzantine: usize) -> BTreeMap<String, u64> {
     let options = Options {
@@ -272,7 +286,13 @@ mod thorough {
         for (scenario, bug, members, faults, checker) in [
             (Visits, Bug::NoticeOnlyForFrontPost, 2, "none", "sent_is_seen"),
             (Visits, Bug::CursorWithoutNotice, 2, "none", "sent_is_seen"),
-            (Visits, Bug::NoticesIgnoredInRecovery, 2, "forget", "sent_is_seen"),
+            (
+                Visits,
+                Bug::NoticesIgnoredInRecovery,
+                2,
+                "restart",
+                "sent_is_seen",
+            ),
             (FalseNotices, Bug::NoticeDecidesLock, 2, "none", "progress"),
             (Sleepers, Bug::NoNudge, 2, "none", "sleepers"),
             (Sleepers, Bug::NudgeWithResend, 3, "none", "sleepers"),
@@ -311,6 +331,11 @@ mod thorough {
         finds_a_topic_that_is_read_from_its_head: Bug::TopicReadFromHead, 2, 0, "none", 1;
         finds_signatures_that_outlive_their_beginning: Bug::RestartKeepsSignatures, 2, 0, "restart,delay", 1;
         finds_a_false_hint_that_hides_the_true_message: Bug::FalseHintHidesMessage, 2, 0, "none", 1;
+    }
+
+    #[test]
+    fn false_epochs_break_no_safety_rule() {
+        run_scenario(Scenario::Churn, 4, 1);
     }
 
     #[test]

@@ -3,7 +3,8 @@
 //! The conversation specification allows a head to stall. A proposal with no resends left waits for the endpoint to restart. Locks
 //! that were split by faults or by a Byzantine author wait for a re-anchor. So these stages run in order, each only if
 //! work remains: run until idle, reconnect the transport, restart every endpoint, restart the Router as a new instance.
-//! After that, every honest post must be certified at every honest member.
+//! After that, every honest post must be certified at every honest member. If all members are honest, the `liveness` checker
+//! demands this before the last stage.
 
 use std::collections::BTreeMap;
 
@@ -38,6 +39,7 @@ impl World {
         self.history.is_exact &= !self.history.is_disturbed && self.history.byzantine() == 0;
         self.history.exact_until = self.history.events.len();
         let mut stages = 0;
+        let mut router_restarted_at = None;
         for stage in 0..4 {
             if self.is_broken() || !is_at_rest || self.unfinished().is_empty() {
                 break;
@@ -49,6 +51,7 @@ impl World {
                 0 => self.attach_all(),
                 1 => self.reopen_all(),
                 _ => {
+                    router_restarted_at.get_or_insert(self.history.events.len());
                     self.restart_router();
                     self.attach_all();
                 }
@@ -64,6 +67,7 @@ impl World {
         self.history.end = End {
             is_at_rest,
             stages,
+            router_restarted_at,
             unfinished,
             ..End::default()
         };

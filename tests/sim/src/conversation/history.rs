@@ -140,7 +140,7 @@ pub(super) enum Event {
     Retired,
     /// The store did not open because its key is used elsewhere.
     StaysRetired,
-    /// A feed skipped messages that the Router had dropped.
+    /// A feed skipped envelopes that had expired. The engine is not told.
     Gap(Feed),
     /// The engine applied a record from an envelope that was not yet handed to it.
     AppliedEarly(RecordHash),
@@ -201,6 +201,8 @@ pub(super) struct End {
     pub(super) is_at_rest: bool,
     /// How many stages it took.
     pub(super) stages: usize,
+    /// The index of the first event after a stage restarted the Router, if that was needed.
+    pub(super) router_restarted_at: Option<usize>,
     /// For each unfinished conversation, the reasons.
     pub(super) unfinished: BTreeMap<ConversationId, Vec<String>>,
     /// For each conversation and member: the certified records its store holds, verified, in order.

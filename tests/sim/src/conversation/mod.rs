@@ -7,6 +7,7 @@
 //! - `damage`: starts from damaged copies of the stores;
 //! - `strangers`: attackers outside the conversations; `copied_store`: two endpoints with one key;
 //! - `visits`: members that never overlap; `sleepers`: programs that webhooks wake; `false_notices`: a member that lies in them;
+//! - `churn`: members that leave in the middle of a post, while envelopes expire;
 //! - `crowd`: a program that loads its conversations on demand;
 //! - `topics`: looks into the encrypted topics, for the checkers and the attackers;
 //! - `history`: the recorded events; [`checkers`]: the invariants they must satisfy;
@@ -18,6 +19,7 @@ mod agents;
 pub mod bugs;
 mod chaos;
 pub mod checkers;
+mod churn;
 mod copied_store;
 mod crowd;
 mod crypto_cache;

@@ -71,6 +71,8 @@ pub enum Scenario {
     Sleepers,
     /// One member is away while the others post. Only with four or more members.
     Away,
+    /// Members leave in the middle of posts, envelopes expire often, and owners block and pause. Two to seven members.
+    Churn,
     /// A program with twelve peers loads its conversations on demand. Only when named, and without Byzantine members.
     Crowd,
     /// Members write three times as many posts, so that MACs cover most records. Only when named.
@@ -86,6 +88,7 @@ enum Presence {
     Away,
     Visits,
     Sleepers,
+    Churn,
 }
 
 impl Options {
@@ -100,6 +103,8 @@ impl Options {
             Presence::Sleepers
         } else if faults_of(members) > 0 && has(Scenario::Away) {
             Presence::Away
+        } else if members <= CHURN_MEMBERS_MAX && has(Scenario::Churn) {
+            Presence::Churn
         } else {
             Presence::Online
         }
@@ -129,6 +134,7 @@ impl Options {
             | Scenario::Forger
             | Scenario::Copy
             | Scenario::FalseNotices => 200,
+            Scenario::Churn => 150,
             Scenario::Visits | Scenario::Sleepers => 80,
             Scenario::Crowd | Scenario::Long => 0,
         };
@@ -168,6 +174,9 @@ const SIZES: [(usize, usize); 5] = [(2, 34), (3, 26), (4, 24), (7, 8), (10, 8)];
 /// get about half the time and half the posts. Every kind of fault and attack still occurs, only less often.
 const SMALL: usize = 4;
 
+/// The largest conversation whose members come and go.
+const CHURN_MEMBERS_MAX: usize = 7;
+
 /// The members of a crowd.
 const CROWD: usize = 13;
 
@@ -186,7 +195,11 @@ const QUIET: u64 = 80;
 
 fn run(seed: u64, options: &Options) -> Outcome {
     let random = Random::new(seed);
-    let sampled = draw_size(random.below(100));
+    let sampled = if options.scenario == Some(Scenario::Churn) {
+        2 + random.below(CHURN_MEMBERS_MAX - 1)
+    } else {
+        draw_size(random.below(100))
+    };
     let members = options.members.unwrap_or(sampled);
     let (most, fewer) = (faults_of(members), random.below(faults_of(members)));
     let sampled = if random.chance(FULLY_BYZANTINE) {
@@ -199,8 +212,15 @@ fn run(seed: u64, options: &Options) -> Outcome {
     let mut world = build(seed, random, members, byzantine, presence, options);
     world.bug = options.bug;
     world.vandal = options.vandal(seed);
+    if byzantine > 0 {
+        world.adversary = Some(Adversary::draw(&world.random, seed));
+    }
     let has_ended = match presence {
         Presence::Online | Presence::Away => run_online(&mut world, byzantine, presence, options),
+        Presence::Churn => {
+            schedule_mischief(&mut world);
+            world.churn()
+        }
         Presence::Visits => world.visit_in_turn(),
         Presence::Sleepers => world.sleep_and_wake(),
     };
@@ -263,11 +283,8 @@ fn outcome(world: World) -> Outcome {
 
 /// Runs the time of faults and attacks. Returns false if the members take too many inputs.
 fn run_online(world: &mut World, byzantine: usize, presence: Presence, options: &Options) -> bool {
-    if byzantine > 0 {
-        world.adversary = Some(Adversary::draw(&world.random));
-        if options.draws(Scenario::Bridge, &world.random) {
-            world.build_bridge();
-        }
+    if byzantine > 0 && options.draws(Scenario::Bridge, &world.random) {
+        world.build_bridge();
     }
     world.record_true_topics();
     if world.history.trip_us.is_none() && options.draws(Scenario::Strangers, &world.random) {
@@ -322,8 +339,8 @@ fn build(
     } else {
         options.draw_rates(&random)
     };
-    if presence == Presence::Sleepers {
-        // A new Router instance has no push subscriptions.
+    if matches!(presence, Presence::Sleepers | Presence::Churn) {
+        // A new Router instance has no push subscriptions, and would release the locks that churn is meant to split.
         rates.remove(Fault::Restart);
     }
     let dialect = if is_steady || !is_online || random.chance(700) {
@@ -365,7 +382,14 @@ fn build(
         || (presence == Presence::Away && random.chance(600)))
         && options.scenario != Some(Scenario::Owners);
     let mut policy = Policy::default();
-    if !are_friends && !is_steady && is_online && options.draws(Scenario::Owners, &random) {
+    let has_owners = match presence {
+        Presence::Online | Presence::Away => {
+            !are_friends && !is_steady && options.draws(Scenario::Owners, &random)
+        }
+        Presence::Churn => !are_friends && random.chance(500),
+        Presence::Visits | Presence::Sleepers => false,
+    };
+    if has_owners {
         policy.accept = Accept::Nobody;
         policy.contact_bytes = random.between(1, 3_000);
     }
@@ -464,6 +488,11 @@ fn begin(world: &mut World, options: &Options) {
         world.schedule(SECOND + world.random.between(0, beginning_us), Future::Restart);
     }
     world.schedule(2 * SECOND, Future::Chaos);
+    schedule_mischief(world);
+}
+
+/// Schedules the first attack of each Byzantine member.
+fn schedule_mischief(world: &mut World) {
     for member in (0..world.members.len())
         .filter(|member| !world.history.honest[*member])
         .collect::<Vec<_>>()

@@ -1,9 +1,9 @@
 //! Builds and sends the messages of Byzantine members.
 
-use super::Pool;
+use super::{Adversary, Pool};
 use crate::conversation::world::{Future, MS, SECOND, World};
 use conclave_conversation::{
-    binding::HintedMessage,
+    binding::{Epoch, HintedMessage},
     certificates::VerifiedEvidence,
     engine::Transmit,
     outer_message::{open_outer_message, seal_outer_message},
@@ -37,9 +37,14 @@ impl World {
         honest.filter(|_| self.random.chance(500)).collect()
     }
 
-    /// Appends a message to a conversation's topic.
+    /// Appends a message to a conversation's topic, under a false epoch.
     pub(super) fn say(&mut self, conversation: &ConversationId, message: HintedMessage) {
-        let envelope = wire::envelope(&self.true_keys(conversation), &[message]);
+        let epoch = self
+            .adversary
+            .as_ref()
+            .map_or(Epoch::NONE, Adversary::false_epoch);
+        let content = HintedMessage::join([&message]);
+        let envelope = self.true_keys(conversation).publication(epoch, &content);
         self.router
             .append(&envelope.topic, envelope.data[..].into(), false);
         if let Some(pool) = self.pool() {

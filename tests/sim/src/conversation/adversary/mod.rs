@@ -1,5 +1,5 @@
 //! Simulates Byzantine members. Each has real keys and runs a normal engine, but may withhold the engine's messages,
-//! seal them to only some members, and send arbitrary extra messages.
+//! seal them to only some members, and send arbitrary extra messages under false epochs.
 //!
 //! All Byzantine members of a seed share their knowledge ([`pool`]) and one random plan, which ranges from silence to
 //! every attack at once. `lies`, `split`, `secrets` and `forgeries` implement the attacks, and `craft` builds their messages.
@@ -14,7 +14,7 @@ mod split;
 use std::rc::Rc;
 
 use conclave_conversation::{
-    binding::HintedMessage,
+    binding::{Epoch, HintedMessage},
     engine::{Delivered, Transmit},
     outer_message::OuterMessage,
     values::{ConversationId, DirectPacket, Plaintext},
@@ -82,11 +82,13 @@ pub(super) struct Adversary {
     is_silent: bool,
     pool: Pool,
     bridge: Option<Bridge>,
+    /// Chooses the epochs of their own envelopes. It is separate from the run's source, so that it changes no other draw.
+    epochs: Random,
 }
 
 impl Adversary {
     /// Creates a random plan.
-    pub(super) fn draw(random: &Random) -> Self {
+    pub(super) fn draw(random: &Random, seed: u64) -> Self {
         let share = || {
             if random.chance(400) {
                 random.between(50, 1000)
@@ -112,6 +114,7 @@ impl Adversary {
             is_silent: false,
             pool: Pool::default(),
             bridge: None,
+            epochs: Random::new(seed.rotate_left(32)),
         }
     }
 }
@@ -122,6 +125,15 @@ impl Adversary {
         (self.withheld, self.sealed_away, self.holds_back) = (0, 0, false);
         self.mischief
             .retain(|kind| !matches!(kind, Mischief::Equivocate | Mischief::SplitLocks));
+    }
+
+    /// Picks a false epoch: none, that of some nearby post, or one so high that the backend spares nothing else.
+    fn false_epoch(&self) -> Epoch {
+        match self.epochs.below(4) {
+            0 => Epoch::NONE,
+            1 => Epoch::of_post(u64::MAX),
+            _ => Epoch::of_post(self.epochs.between(0, 12)),
+        }
     }
 
     /// Whether the Byzantine members may still send extra messages.

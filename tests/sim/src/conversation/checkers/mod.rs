@@ -18,6 +18,7 @@ mod intents;
 mod junk;
 mod kept_topic;
 mod key_use;
+mod liveness;
 mod message_counts;
 mod named_secrets;
 mod nothing_due;
@@ -76,7 +77,7 @@ const ALWAYS: [(&str, Checker); 20] = [
 ];
 
 /// Checks that apply only with at most `f` Byzantine members.
-const WITHIN_F: [(&str, Checker); 17] = [
+const WITHIN_F: [(&str, Checker); 18] = [
     ("agreement", agreement::check),
     ("thresholds", thresholds::check),
     ("same_history", same_history::check),
@@ -94,6 +95,7 @@ const WITHIN_F: [(&str, Checker); 17] = [
     ("early_records", early_records::check),
     ("friends", friends::check),
     ("progress", progress::check),
+    ("liveness", liveness::check),
 ];
 
 /// Runs every checker that applies.

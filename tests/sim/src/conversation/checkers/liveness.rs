@@ -1,0 +1,51 @@
+//! Checks that honest members make progress by themselves: if all are honest and return with their stores, every sent
+//! post is certified at every member, without a restart of the Router. Endpoints may restart.
+//!
+//! `progress` asks for less. It lets the Router restart at the end, which releases every lock, but the backend never
+//! does that by itself.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use conclave_conversation::store::Transition;
+
+use super::durable;
+use crate::conversation::history::{History, Loss, short};
+
+pub(super) fn check(history: &History) -> Vec<String> {
+    let until = history.end.router_restarted_at.unwrap_or(history.events.len());
+    let has_restarted = |(index, loss): &(usize, Loss)| *loss == Loss::Instance && *index < until;
+    if history.byzantine() > 0 || history.has_false_notices || history.losses.iter().any(has_restarted) {
+        return Vec::new();
+    }
+    let mut sent = BTreeMap::new();
+    let mut certified = BTreeSet::new();
+    for (_, member, transition) in durable(history).take_while(|(index, ..)| *index < until) {
+        match transition {
+            Transition::BindPostIntent(bind) => {
+                sent.insert(bind.intent.post_id, (member, bind.intent.conversation_id));
+            }
+            Transition::CertifyRecord(certify) => {
+                certified.insert((member, certify.record.post_id));
+            }
+            _ => {}
+        }
+    }
+    let mut found = Vec::new();
+    for (post, (author, conversation)) in sent {
+        let known = history
+            .conversations
+            .iter()
+            .filter(|known| known.id == conversation);
+        let missing: Vec<usize> = known
+            .flat_map(|known| known.members.iter().copied())
+            .filter(|member| !certified.contains(&(*member, post)))
+            .collect();
+        if !missing.is_empty() {
+            found.push(format!(
+                "{} of {author} is not certified at {missing:?}",
+                short(&post)
+            ));
+        }
+    }
+    found
+}

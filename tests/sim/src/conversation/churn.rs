@@ -1,0 +1,164 @@
+//! Lets members come and go at any moment, from the first post onwards, while envelopes expire often. Owners also block
+//! each other and let their quotas run out. Start at `World::churn`.
+//!
+//! Unlike a visitor, a member here does not wait for its endpoint to settle, so it often leaves in the middle of a post.
+
+use conclave_conversation::engine::{Choice, Input, timing::REINVITE_AFTER_MS};
+
+use super::world::{Future, MS, SECOND, World};
+
+/// One thing that happens to the conversation.
+#[derive(Clone, Copy, Debug)]
+enum Turn {
+    Arrive,
+    Leave,
+    Post,
+    /// A member posts, and leaves within the few trips that the post takes.
+    PostAndLeave,
+    /// All members but one come and post a few times, so that the absent member falls several posts behind.
+    MeetWithout,
+    /// Every envelope that the backend does not spare expires, either at once or after a long silence.
+    ExpireAll,
+    /// The oldest envelopes of some topics expire.
+    ExpireOldest,
+    Block,
+    Unblock,
+}
+
+/// The turns to pick from. One that is listed several times is that much more likely.
+const TURNS: [Turn; 16] = {
+    use Turn::{Arrive, Block, ExpireAll, ExpireOldest, Leave, MeetWithout, Post, PostAndLeave, Unblock};
+    [
+        Arrive,
+        Arrive,
+        Arrive,
+        Arrive,
+        Leave,
+        Leave,
+        Leave,
+        Post,
+        PostAndLeave,
+        PostAndLeave,
+        MeetWithout,
+        ExpireAll,
+        ExpireAll,
+        ExpireOldest,
+        Block,
+        Unblock,
+    ]
+};
+
+/// The most posts in one run, because a post among seven members is slow to simulate.
+const POSTS_MAX: u64 = 12;
+
+/// About how long a post takes without faults.
+const POST_US: u64 = 250 * MS;
+
+/// Long enough for the members that are online to use up all their retries.
+const SILENCE_US: u64 = 700 * SECOND;
+
+impl World {
+    /// Runs random turns in the first conversation, then brings every member back and lifts every block. Returns false
+    /// if the members take too many inputs.
+    pub(super) fn churn(&mut self) -> bool {
+        self.history.is_disturbed = true;
+        if self.random.chance(500) {
+            self.schedule(2 * SECOND, Future::Chaos);
+        }
+        // A first post needs every member, so most runs would never get past it without this meeting.
+        if self.random.chance(500) && !self.meet(None) {
+            return false;
+        }
+        let mut blocks = Vec::new();
+        for _ in 0..self.random.between(15, 50) {
+            let longest_us = *self.random.pick(&[POST_US / 5, POST_US, POST_US, 5 * SECOND]);
+            if !self.take_turn(&mut blocks) || !self.pass(self.random.between(0, longest_us)) {
+                return false;
+            }
+        }
+        self.heal();
+        for member in 0..self.members.len() {
+            self.open(member);
+        }
+        // A crash may have undone an earlier unblocking, so every block is lifted again.
+        for (owner, other) in blocks {
+            self.unblock(owner, other);
+        }
+        // Envelopes expired within minutes here, but an endpoint takes days to suspect that its invitations have.
+        self.rest() && self.pass(REINVITE_AFTER_MS * MS)
+    }
+
+    /// Runs one random turn. `blocks` lists every pair of an owner and a member that it has ever blocked.
+    fn take_turn(&mut self, blocks: &mut Vec<(usize, usize)>) -> bool {
+        let member = self.random.below(self.members.len());
+        match *self.random.pick(&TURNS) {
+            Turn::Arrive => self.open(member),
+            Turn::Leave => self.depart(member),
+            Turn::Post => self.come_and_post(member),
+            Turn::PostAndLeave => {
+                self.come_and_post(member);
+                if !self.pass(self.random.between(0, POST_US)) {
+                    return false;
+                }
+                self.depart(member);
+            }
+            Turn::MeetWithout => return self.meet(Some(member)),
+            Turn::ExpireAll => {
+                if self.random.chance(500) && !self.pass(SILENCE_US) {
+                    return false;
+                }
+                self.expire(|_, _| 0);
+            }
+            Turn::ExpireOldest => self.expire_oldest(),
+            Turn::Block => {
+                let other = self.random.below(self.members.len());
+                self.history.note(self.now_us, format!("{member} blocks {other}"));
+                let choice = Choice::Block(self.members[other].agent.card.clone());
+                self.input(member, Input::Choice(Box::new(choice)));
+                blocks.push((member, other));
+            }
+            Turn::Unblock if blocks.is_empty() => {}
+            Turn::Unblock => {
+                let (owner, other) = *self.random.pick(blocks);
+                self.unblock(owner, other);
+            }
+        }
+        true
+    }
+
+    /// Brings all members together, except one that is `absent`, and lets them post.
+    fn meet(&mut self, absent: Option<usize>) -> bool {
+        let mut present: Vec<usize> = (0..self.members.len()).collect();
+        if let Some(absent) = absent {
+            present.remove(absent);
+            self.depart(absent);
+        }
+        for member in &present {
+            self.open(*member);
+        }
+        (0..self.random.between(1, 3)).all(|_| {
+            self.come_and_post(*self.random.pick(&present));
+            self.pass(self.random.between(POST_US, 10 * SECOND))
+        })
+    }
+
+    fn come_and_post(&mut self, member: usize) {
+        self.open(member);
+        if self.requests < POSTS_MAX {
+            self.post(member, 0);
+        }
+    }
+
+    fn depart(&mut self, member: usize) {
+        if self.members[member].engine.is_some() {
+            self.leave(member);
+        }
+    }
+
+    fn unblock(&mut self, owner: usize, other: usize) {
+        self.history
+            .note(self.now_us, format!("{owner} unblocks {other}"));
+        let choice = Choice::Unblock(self.members[other].agent.card.clone());
+        self.input(owner, Input::Choice(Box::new(choice)));
+    }
+}
