@@ -57,7 +57,8 @@ export class AgentObjects {
    * @param {string} [entry] A path in the checkout. @param {string} [className]
    */
   async start(deployment, entry = "tests/support/agent_objects/worker.js", className = "Agent") {
-    const [main, state] = ["bundle/worker.js", "state"].map((name) => path.join(this.#folder.path, name));
+    const main = path.join(this.#folder.path, "bundle/worker.js");
+    const { state } = this;
     await build({
       entryPoints: [path.join(root, entry)],
       outfile: main,
@@ -96,6 +97,11 @@ export class AgentObjects {
     await this.restart();
   }
 
+  /** The folder with the objects' files. */
+  get state() {
+    return path.join(this.#folder.path, "state");
+  }
+
   get pid() {
     return this.#runtime?.pid;
   }
@@ -106,7 +112,7 @@ export class AgentObjects {
    */
   async restart(meanwhile) {
     await this.#kill();
-    meanwhile?.(path.join(this.#folder.path, "state"));
+    meanwhile?.(this.state);
     // Only a shell knows the process id before workerd starts.
     const script = 'exec "$@" --socket-addr=http=127.0.0.1:0 --control-fd=3 "--socket-addr=limits=unix:$0/$$.sock"';
     const command = [path.join(root, "node_modules/workerd/bin/workerd"), "serve", this.#config];

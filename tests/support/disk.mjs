@@ -9,7 +9,9 @@ import { DatabaseSync } from "node:sqlite";
  * @param {string} state
  */
 function shardFiles(state) {
-  const folder = path.join(state, "objects/conclave-ConclaveShard");
+  // The folder's name begins with the Worker's.
+  const [namespace] = fs.globSync("{.,objects}/*-ConclaveShard", { cwd: state });
+  const folder = path.join(state, namespace);
   return fs
     .readdirSync(folder)
     .filter((name) => name.endsWith(".sqlite") && name !== "metadata.sqlite")

@@ -2,17 +2,42 @@
 
 /** @import { UserMachine } from "./release.mjs" */
 
-/** While the Worker is in the past, each alarm rings this soon. So none is still waiting when its time has long passed. */
-const ALARM_MS_MAX = 5_000;
-
-/** Sets the clock of this realm back. It needs nothing from this module, so the Worker can run its text. @param {number} ms */
-function setClockBack(ms) {
+/**
+ * Sets the clock of this realm back, and returns a function that restores it. It needs nothing from this module, so the Worker can
+ * run its text.
+ * @param {number} ms
+ */
+export function setClockBack(ms) {
   const RealDate = Date;
   const now = () => RealDate.now() - ms;
   globalThis.Date = new Proxy(RealDate, {
     construct: (_, given) => Reflect.construct(RealDate, given.length > 0 ? given : [now()]),
     get: (_, name) => (name === "now" ? now : Reflect.get(RealDate, name)),
   });
+  return () => {
+    globalThis.Date = RealDate;
+  };
+}
+
+/**
+ * Adapts the class of a Durable Object to a clock that is `ms` behind, because the runtime's alarms follow the real clock. It needs
+ * nothing from this module either.
+ * @param {any} Base @param {number} ms
+ */
+export function inThePast(Base, ms) {
+  if (ms === 0) return Base;
+  // Each alarm rings this soon, so that none is still waiting when the Worker returns to the present.
+  const ALARM_MS_MAX = 5_000;
+  return class extends Base {
+    constructor(/** @type {any} */ ctx, /** @type {unknown} */ env) {
+      const { storage } = ctx;
+      const set = storage.setAlarm.bind(storage);
+      const get = storage.getAlarm.bind(storage);
+      storage.setAlarm = (/** @type {number | Date} */ at) => set(Math.min(Number(at), Date.now() + ALARM_MS_MAX) + ms);
+      storage.getAlarm = () => get().then((/** @type {number | null} */ at) => at && at - ms);
+      super(ctx, env);
+    }
+  };
 }
 
 /**
@@ -27,17 +52,8 @@ export function writePastWorker(machine, ms) {
     `import "./clock.js";
     import * as worker from "./index.ts";
     export { default, ConclaveEntrypoint } from "./index.ts";
-    // The runtime's alarms follow the real clock.
-    const inThePast = (Base) => class extends Base {
-      constructor(ctx, env) {
-        const { storage } = ctx;
-        const [set, get] = [storage.setAlarm.bind(storage), storage.getAlarm.bind(storage)];
-        storage.setAlarm = (at) => set(Math.min(Number(at), Date.now() + ${ALARM_MS_MAX}) + ${ms});
-        storage.getAlarm = () => get().then((at) => at && at - ${ms});
-        super(ctx, env);
-      }
-    };
-    ${classes.map((name) => `export const ${name} = inThePast(worker.${name});`).join("\n")}`,
+    ${inThePast}
+    ${classes.map((name) => `export const ${name} = inThePast(worker.${name}, ${ms});`).join("\n")}`,
   );
   return "worker/past.js";
 }

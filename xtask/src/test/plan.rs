@@ -36,6 +36,7 @@ const WAITING: &[&str] = &[
     "agents/object_delivery",
     "agents/object_timers",
     "agents/object_wakes",
+    "agents/retention",
     "agents/serve",
     "agents/stored",
     "agents/users",

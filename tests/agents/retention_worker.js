@@ -1,0 +1,28 @@
+// The Worker of starter_assistant_worker.js, with its clock set back by the variable `CLOCK_BACK_MS`.
+import { env } from "cloudflare:workers";
+import { inThePast, setClockBack } from "../support/past.mjs";
+import * as worker from "./starter_assistant_worker.js";
+
+export { ConclaveEntrypoint, default } from "./starter_assistant_worker.js";
+
+const backMs = Number(env.CLOCK_BACK_MS);
+setClockBack(backMs);
+
+export const ConclaveRegistry = inThePast(worker.ConclaveRegistry, backMs);
+export const ConclaveSequencer = inThePast(worker.ConclaveSequencer, backMs);
+export const ConclaveShard = inThePast(worker.ConclaveShard, backMs);
+
+export class Assistant extends inThePast(worker.Assistant, backMs) {
+  /** Whether the assistant has locked and signed a post of its own in a conversation, and has nothing left to send. */
+  hasSignedReplyTo(address) {
+    return this.use(async (endpoint) => {
+      await endpoint.untilQuiet({ quietMs: 0 });
+      return endpoint.state.posts.some((post) => post.address === address && post.signedBy.length > 0);
+    });
+  }
+
+  /** Sends a post of the assistant's own accord, without waiting for its certificate. */
+  async write(address, text) {
+    await this.use((endpoint) => endpoint.send(address, text, { until: "stored" }));
+  }
+}
