@@ -52,21 +52,46 @@ describe("an author is warned once, and can then leave", { concurrency: true }, 
     await assertLeavesAfterWarning(deployment, users[index], group);
   });
 
-  test("if a conversation waits for an absent partner after CONCLAVE_RESTORED", async (t) => {
-    const options = { shards: 1, state: path.join(folder.path, "restored") };
-    let deployment = await Deployment.start({ ...options, variables: WITH_USERS });
-    t.after(() => deployment.stop());
-    const partner = await device(deployment, "eve");
-    const before = await device(deployment, "fay");
-    await before.send(partner.address, "hello");
-    await Promise.all([before.close(), partner.close()]);
-    await deployment.stop();
-    const { port } = new URL(deployment.url);
-    deployment = await Deployment.start({ ...options, port, variables: { ...WITH_USERS, CONCLAVE_RESTORED: "once" } });
-    const author = await device(deployment, "fay");
-    await conversation(author, partner.address).send("are you there?");
-    await author.close();
+  for (const when of ["before", "after"])
+    test(`if a post from ${when} CONCLAVE_RESTORED waits for an absent partner`, async (t) => {
+      const options = { shards: 1, state: path.join(folder.path, when) };
+      let deployment = await Deployment.start({ ...options, variables: WITH_USERS });
+      t.after(() => deployment.stop());
+      const user = `fay-${when}`;
+      const partner = await device(deployment, `eve-${when}`);
+      const write = async () => {
+        await using author = await device(deployment, user);
+        await conversation(author, partner.address).send("are you there?");
+        await author.untilQuiet({ quietMs: 0 });
+      };
+      const first = await device(deployment, user);
+      await first.send(partner.address, "hello");
+      await Promise.all([first.close(), partner.close()]);
+      if (when === "before") await write();
+      await deployment.stop();
+      const { port } = new URL(deployment.url);
+      deployment = await Deployment.start({
+        ...options,
+        port,
+        variables: { ...WITH_USERS, CONCLAVE_RESTORED: "once" },
+      });
+      if (when === "after") await write();
 
-    await assertLeavesAfterWarning(deployment, "fay", partner.address);
+      await assertLeavesAfterWarning(deployment, user, partner.address);
+    });
+
+  test("if the deployment refuses her publishes because her storage budget is used up", async (t) => {
+    const deployment = await Deployment.start({ shards: 1, variables: { ...WITH_USERS, CONCLAVE_BUDGET_MIB: 1 } });
+    t.after(() => deployment.stop());
+    await using author = await device(deployment, "gus");
+    await using partner = await device(deployment, "hana");
+    await until("the budget to be used up", async () => {
+      if (author.state.limits.length > 0) return true;
+      await author.send(partner.address, "x".repeat(30_000), { until: "stored" });
+    });
+
+    await assert.rejects(retireDevice(author), { code: "delivery-pending", retryable: false });
+    await retireDevice(author);
+    await until("the device to be retired", () => author.state.connection.isRetired);
   });
 });

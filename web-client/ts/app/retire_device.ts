@@ -15,7 +15,7 @@ import { SignOut } from "./sign_out.js";
  * - This device first sends the posts of all earlier sends, in all its tabs. If one has not left after 10 to 20 seconds, the call
  *   fails with `delivery-pending`, and the device is not retired. A post that has left but is not certified may never be.
  * - If a stored post cannot leave although the device is online, for example because it waits for an absent member, that error is not
- *   `retryable`. Show it to the user: the next call retires the device, even after a restart, and the post is never sent.
+ *   `retryable`. Warn the user: later calls ignore that post, even after a restart, and it is then never sent.
  * - It also fails with `delivery-pending`, once, if a send of this tab fails while it waits.
  * - A send during the call either leaves too, or fails with `certification-unavailable`.
  * - A retired device still opens. Its `state.connection.isRetired` is set, and a send fails with `device-retired`.

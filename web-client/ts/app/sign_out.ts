@@ -39,7 +39,7 @@ export class SignOut {
     await this.#untilLeft((late) => pendingSends.untilEmpty(late), signal);
     const hold = new AbortController();
     try {
-      await this.#untilLeft((late) => pendingSends.stopInAllTabs(hold.signal, late), signal);
+      await this.#untilLeft((late) => this.#stopSends(hold.signal, late), signal);
       // A retired device could not repeat a send that has failed, so the person must learn of it first.
       const cause = pendingSends.lastFailure;
       if (cause !== undefined && cause !== earlierFailure)
@@ -54,11 +54,25 @@ export class SignOut {
     }
   }
 
+  /**
+   * Stops the sends of all tabs, and waits until the engine has published all that it can. If a limit of the deployment is what keeps it
+   * from doing so, the sign-out continues after the deadline, because a budget can stay exhausted for a day.
+   */
+  async #stopSends(hold: AbortSignal, late: AbortSignal): Promise<void> {
+    const endpoint = this.#endpoint;
+    try {
+      await endpoint.pendingSends.stopInAllTabs(hold, late);
+    } catch (thrown) {
+      if (!hasCode(thrown, "delivery-pending") || endpoint.state.limits.length === 0) throw thrown;
+    }
+  }
+
   /** Waits for `stored`, and then until the stored posts have left. */
   async #untilLeft(stored: (signal: AbortSignal) => Promise<void>, outer: AbortSignal | undefined): Promise<void> {
     const endpoint = this.#endpoint;
     const ended = new Set<Address>();
-    const unsent = () => withUnsentPosts(endpoint.state, this.#reported).filter((address) => !ended.has(address));
+    const unsent = () =>
+      withUnsentPosts(endpoint.state, endpoint.address, this.#reported).filter((address) => !ended.has(address));
     const late = () => notLeft(unsent());
     await endpoint.clock.withDeadline({ ms: WAIT_MS, late }, outer, async (signal) => {
       await stored(signal);
@@ -71,16 +85,16 @@ export class SignOut {
         }
       } catch (thrown) {
         // An offline device cannot be retired anyway, and its posts may leave as soon as it reconnects.
-        const isStuck = hasCode(thrown, "delivery-pending") && endpoint.state.connection.state === "online";
-        throw isStuck ? await this.#warnAbout(unsent()) : thrown;
+        if (!hasCode(thrown, "delivery-pending") || endpoint.state.connection.state !== "online") throw thrown;
+        if (unsent().length > 0) throw await this.#warnAbout(unsent());
       }
     });
   }
 
   /** Stores which posts the next sign-out may leave behind, and returns the error that says so. */
   async #warnAbout(addresses: readonly Address[]): Promise<ConclaveError> {
-    const { exemptValues, state } = this.#endpoint;
-    await exemptValues.put(REPORTED_BY_SIGN_OUT, [...newestUnsent(state).values()]);
+    const { address, exemptValues, state } = this.#endpoint;
+    await exemptValues.put(REPORTED_BY_SIGN_OUT, [...newestUnsent(state, address).values()]);
     return cannotLeave(addresses, "will never be sent if you sign out now; to accept that, sign out again");
   }
 

@@ -712,7 +712,7 @@ export class Endpoint {
   async settled(options: SettledOptions = {}): Promise<void> {
     checkOptions.settled(options);
     await this.untilQuiet(options);
-    await reportUnsentOnce(this.state, this.exemptValues);
+    await reportUnsentOnce(this.state, this.address, this.exemptValues);
   }
 
   /** @internal Like `settled`, for a caller that will be woken again, and so may leave a stored post behind. */

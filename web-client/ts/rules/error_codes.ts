@@ -71,7 +71,7 @@ export type ErrorCode =
    * The post is stored, but the deployment is unreachable or the endpoint has ended. The post stays queued, also across
    * reloads, and is sent as soon as possible. Final: wait; sending again would create a second post. From
    * `settled` and `retireDevice`, it means that a post has not reached the backend. If it is not retryable, it is a
-   * one-time warning: the next call succeeds without that post.
+   * one-time warning: later calls no longer wait for that post.
    */
   | "delivery-pending"
   // Names and logins

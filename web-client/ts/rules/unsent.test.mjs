@@ -2,23 +2,27 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isAboutToSign, newestUnsent, withUnsentPosts } from "./unsent.ts";
 
+const ANN = "agent:ann";
 const BOB = "agent:bob";
-const recorded = (postId) => ({ address: BOB, postId, stage: "recorded", isSigning: false });
-const SIGNING = { address: BOB, postId: "signing", stage: "proposed", isSigning: true };
+const recorded = (postId) => ({ address: BOB, author: ANN, postId, stage: "recorded", isSigning: false });
+const SIGNING = { address: BOB, author: ANN, postId: "signing", stage: "proposed", isSigning: true };
 const RECOVERING = { conversations: [{ address: BOB }] };
 
 const stateOf = (posts, more) => ({ connection: { state: "online" }, conversations: [], posts, ...more });
 
 test("a reported post is not reported again, but a later post of its conversation is", () => {
   const posts = [recorded("first"), recorded("second")];
-  const reported = [...newestUnsent(stateOf(posts)).values()];
-  assert.deepEqual(withUnsentPosts(stateOf(posts), reported), []);
-  assert.deepEqual(withUnsentPosts(stateOf([...posts, recorded("third")]), reported), [BOB]);
+  const reported = [...newestUnsent(stateOf(posts), ANN).values()];
+  assert.deepEqual(withUnsentPosts(stateOf(posts), ANN, reported), []);
+  assert.deepEqual(withUnsentPosts(stateOf([...posts, recorded("third")]), ANN, reported), [BOB]);
 });
 
-test("a signature that a recovery holds back counts as an unsent post", () => {
-  assert.deepEqual(withUnsentPosts(stateOf([SIGNING])), []);
-  assert.deepEqual(withUnsentPosts(stateOf([SIGNING], RECOVERING)), [BOB]);
+test("a proposed post is unsent until its signature is published, and again while its conversation recovers", () => {
+  const signed = { ...SIGNING, isSigning: false };
+  assert.deepEqual(withUnsentPosts(stateOf([SIGNING]), ANN), [BOB]);
+  assert.deepEqual(withUnsentPosts(stateOf([signed]), ANN), []);
+  assert.deepEqual(withUnsentPosts(stateOf([signed], RECOVERING), ANN), [BOB]);
+  assert.deepEqual(withUnsentPosts(stateOf([{ ...signed, author: BOB }], RECOVERING), ANN), []);
 });
 
 test("a page asks before leaving only if staying would publish a signature", () => {

@@ -4,7 +4,7 @@
  */
 import { ConclaveError } from "./errors.js";
 import type { EndpointState, PostEvent } from "./events.js";
-import type { Address } from "./types.js";
+import type { Address, AgentAddress } from "./types.js";
 
 const NAMED_MAX = 3;
 
@@ -17,17 +17,22 @@ export const REPORTED_BY_SIGN_OUT = "conversations/unsent/sign-out";
 const isRecovering = ({ conversations }: EndpointState, post: PostEvent): boolean =>
   conversations.some(({ address }) => address === post.address);
 
+/**
+ * Whether this device still has to publish something before the others can certify a post. That includes its own posts in a recovering
+ * conversation, even if they were proposed before, because only their author can propose them again after a re-anchor.
+ */
+const isUnsent = (state: EndpointState, own: AgentAddress, post: PostEvent): boolean =>
+  post.author === own && (post.stage === "recorded" || post.isSigning || isRecovering(state, post));
+
 /** Returns the id of the newest unsent post of each conversation. Posts leave in order, so that post stands for those before it. */
-export function newestUnsent(state: EndpointState): Map<Address, string> {
-  const unsent = state.posts.filter(
-    (post) => post.stage === "recorded" || (post.isSigning && isRecovering(state, post)),
-  );
+export function newestUnsent(state: EndpointState, own: AgentAddress): Map<Address, string> {
+  const unsent = state.posts.filter((post) => isUnsent(state, own, post));
   return new Map(unsent.map(({ address, postId }) => [address, postId]));
 }
 
 /** Returns the conversations with an unsent post whose id is not among `reported`. */
-export function withUnsentPosts(state: EndpointState, reported: readonly string[] = []): Address[] {
-  return [...newestUnsent(state)].flatMap(([address, postId]) => (reported.includes(postId) ? [] : address));
+export function withUnsentPosts(state: EndpointState, own: AgentAddress, reported: readonly string[] = []): Address[] {
+  return [...newestUnsent(state, own)].flatMap(([address, postId]) => (reported.includes(postId) ? [] : address));
 }
 
 /** Whether leaving now would stop a conversation, and staying for another round trip or two would prevent that. */
@@ -39,15 +44,20 @@ export function isAboutToSign(state: EndpointState): boolean {
 
 function describe(addresses: readonly Address[]): string {
   const named = addresses.slice(0, NAMED_MAX).join(" and to ") || "somebody";
-  return `a post to ${named}${addresses.length > NAMED_MAX ? " and to others" : ""} has not left this device`;
+  return `a post to ${named}${addresses.length > NAMED_MAX ? " and to others" : ""}`;
 }
 
 /** The error for a post that is still on its way. `addresses` is empty if the post is not even stored. */
 export function notLeft(addresses: readonly Address[]): ConclaveError {
-  return new ConclaveError("delivery-pending", `${describe(addresses)} yet`, { retryable: true });
+  return new ConclaveError("delivery-pending", `${describe(addresses)} has not left this device yet`, {
+    retryable: true,
+  });
 }
 
 /** The one-time warning about a post that cannot leave. It is not retryable, because a retry would leave the post behind. */
 export function cannotLeave(addresses: readonly Address[], consequence: string): ConclaveError {
-  return new ConclaveError("delivery-pending", `${describe(addresses)}, and ${consequence}`);
+  return new ConclaveError(
+    "delivery-pending",
+    `${describe(addresses)} still has to be sent from this device, and ${consequence}`,
+  );
 }

@@ -4,6 +4,7 @@
  */
 import { invalidOptions } from "../../rules/errors.js";
 import type { EndpointState } from "../../rules/events.js";
+import type { AgentAddress } from "../../rules/types.js";
 import { cannotLeave, newestUnsent, REPORTED_BY_SETTLED, withUnsentPosts } from "../../rules/unsent.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { Values } from "../values.js";
@@ -38,11 +39,11 @@ export async function untilQuiet(
  *
  * @internal
  */
-export async function reportUnsentOnce(state: EndpointState, values: Values): Promise<void> {
-  const unsent = newestUnsent(state);
+export async function reportUnsentOnce(state: EndpointState, own: AgentAddress, values: Values): Promise<void> {
+  const unsent = newestUnsent(state, own);
   if (unsent.size === 0 || state.connection.isRetired) return;
-  const addresses = withUnsentPosts(state, await values.get<string[]>(REPORTED_BY_SETTLED));
+  const addresses = withUnsentPosts(state, own, await values.get<string[]>(REPORTED_BY_SETTLED));
   if (addresses.length === 0) return;
   await values.put(REPORTED_BY_SETTLED, [...unsent.values()]);
-  throw cannotLeave(addresses, "will never be sent unless other members come online while this agent is open");
+  throw cannotLeave(addresses, "will never be sent unless other members come online, and then this device again");
 }
