@@ -168,6 +168,10 @@ fn a_post_is_being_signed_from_its_proposal_until_the_router_has_the_signature()
     world.send(0, &everyone, "queued");
     world.settle();
     assert_eq!(world.engine(0).signing_post(id), None);
+
+    // A restart sends the signature again, but the Router has it already.
+    world.restart(0);
+    assert_eq!(world.engine(0).signing_post(id), None);
 }
 
 #[test]

@@ -139,12 +139,12 @@ impl Outbox {
             .any(|message| message.sequence() == sequence)
     }
 
-    /// Whether a message with this hint is queued or retained.
-    pub(crate) fn has_hint(&self, conversation: &ConversationId, hint: Hint) -> bool {
+    /// Whether the first copy of a message with this hint is queued or retained. Resends have no epoch, and do not count.
+    pub(crate) fn has_first_copy(&self, conversation: &ConversationId, hint: Hint) -> bool {
         let retained = self.retained.get(conversation).into_iter().flatten();
         self.queued(conversation)
             .chain(retained)
-            .any(|message| message.hinted().hint() == hint)
+            .any(|message| message.hinted().hint() == hint && message.epoch() != Epoch::NONE)
     }
 
     /// Counts a conversation's queued and retained messages.

@@ -32,7 +32,7 @@ test("her own post says whom it waits for, and whether it needs her again", () =
 });
 
 test("a post needs its author until the backend has the author's signature", () => {
-  assert.equal(said("proposed", { signed: "a", isSigning: true }), "waitsThenNeedsYou b c d");
+  assert.equal(said("proposed", { signed: "a", isSigning: true }), "needsYou");
   assert.equal(said("proposed", { signed: "a" }), "waitsFor b c d");
 });
 

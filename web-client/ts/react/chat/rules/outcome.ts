@@ -35,10 +35,11 @@ export function stepOf(post: PostEvent): { readonly done: readonly AgentAddress[
     : { done: post.signedBy, needed: post.signaturesNeeded };
 }
 
-/** Until the author has signed, the others can do nothing for a post. */
+/** Until the author's signature is published, the others can do nothing for a post. */
 function awaitedBy(post: PostEvent, { own, members }: OutcomeFacts): Party[] {
+  const isSigned = post.signedBy.includes(post.author) && !post.isSigning;
   const isMissing = (agent: AgentAddress): boolean =>
-    post.signedBy.includes(post.author) ? !stepOf(post).done.includes(agent) : agent === post.author;
+    isSigned ? !stepOf(post).done.includes(agent) : agent === post.author;
   return partiesOf(members.filter(({ agent, device }) => agent !== own && device !== "retired" && isMissing(agent)));
 }
 

@@ -87,7 +87,8 @@ impl Conversation {
     pub(crate) fn post_with_unsent_signature(&self, shared: &Shared) -> Option<&PostIntent> {
         let record = self.voting.locked()?.record();
         let signature = Hint::Signature(*record.action_hash());
-        let is_unsent = *record.author() == shared.local_id && shared.outbox.has_hint(&self.id(), signature);
+        let is_unsent =
+            *record.author() == shared.local_id && shared.outbox.has_first_copy(&self.id(), signature);
         is_unsent.then(|| record.core().post_intent())
     }
 
