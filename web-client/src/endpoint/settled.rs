@@ -54,9 +54,12 @@ impl Handle {
             return Ok(true);
         }
         self.with_driver(move |driver| {
-            driver.pending.has_unstored_send()
-                || driver.engine.has_sendable()
-                || (with_retained && driver.engine.has_unsent())
+            let has_messages = if with_retained {
+                driver.engine.has_unsent()
+            } else {
+                driver.engine.has_sendable()
+            };
+            has_messages || driver.pending.has_unstored_send()
         })
         .await
     }

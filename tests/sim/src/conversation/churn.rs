@@ -84,7 +84,7 @@ impl World {
         for (owner, other) in blocks {
             self.unblock(owner, other);
         }
-        // Envelopes expired within minutes here, but an endpoint takes days to suspect that its invitations have.
+        // An endpoint repeats expired invitations only after days. Without this wait, the run would need to restart it.
         self.rest() && self.pass(REINVITE_AFTER_MS * MS)
     }
 

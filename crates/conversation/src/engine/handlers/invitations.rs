@@ -149,7 +149,7 @@ impl Engine {
         }
     }
 
-    /// Invites the members that have not signed a conversation's first post again, if their invitations may have expired.
+    /// Re-invites the members that have not signed a conversation's first post, if their invitations may have expired.
     ///
     /// The backend keeps the proposal but not the invitations, and without one a member cannot find the topic. A restart
     /// repeats them with the proposal. This covers an endpoint that stays open after its resends have run out.

@@ -105,11 +105,11 @@ impl Engine {
         self.wake(&id, builder);
         let before = builder.step.transitions.len();
         let progress = self.conversations.get(&id).map(Conversation::progress);
-        let mut is_recovered = self.conversations.get(&id).map(Conversation::is_recovered);
+        let mut was_recovered = self.conversations.get(&id).map(Conversation::is_recovered);
         let taken = match content {
             TopicContent::Messages(messages) => {
                 let taken = self.take_messages(id, &messages, delivered, builder);
-                taken.map(|was_recovered| is_recovered = was_recovered)
+                taken.map(|before_last| was_recovered = before_last)
             }
             TopicContent::Signature(signature) => self.on_topic_signature(&id, signature, builder),
             TopicContent::Full(notice) => self.on_full_notice(id, &notice, builder),
@@ -136,7 +136,7 @@ impl Engine {
             .conversations
             .get(&id)
             .is_some_and(|stored| !stored.is_recovered());
-        if !is_recovering && is_recovered.unwrap_or(builder.step.transitions.len() > before) {
+        if !is_recovering && was_recovered.unwrap_or(builder.step.transitions.len() > before) {
             self.feeds.cursors().store(delivered.feed, builder);
         }
         taken

@@ -93,7 +93,7 @@ pub const STALL_WAIT_MS: u64 = 30_000;
 /// Milliseconds in a day.
 pub const DAY_MS: u64 = 86_400_000;
 
-/// The shortest time after which a running endpoint invites the members that have not signed its first post again. An
+/// The shortest time after which a running endpoint re-invites the members that have not signed its first post. An
 /// invitation can notify its receiver, so this is long, but shorter than any retention period that the guides suggest.
 pub const REINVITE_AFTER_MS: u64 = 7 * DAY_MS;
 

@@ -66,7 +66,7 @@ impl Announcer {
         self.check(watched.id());
     }
 
-    /// Makes it due to invite the members again, if the last invitations may have expired.
+    /// Schedules new invitations if the last ones may have expired.
     pub(crate) fn reinvite_if_stale(&mut self, watched: &mut Watched, now_ms: u64) {
         watched.announcing_mut().reinvite_if_stale(now_ms);
         self.check(watched.id());

@@ -15,7 +15,7 @@ use crate::engine::outbox::Purpose;
 pub(crate) struct Due {
     /// Ask the first two for the secret. A beginner does so by inviting all members.
     pub(super) ask: bool,
-    /// Invite the members that have not signed the first post again.
+    /// Re-invite the members that have not signed the first post.
     pub(super) reinvite: bool,
     /// Name the secret to all members that have not signed.
     pub(super) answer_all: bool,
@@ -128,7 +128,7 @@ impl Announcing {
         Some(doublings)
     }
 
-    /// Makes it due to invite the members again, if the last invitations are so old that they may have expired.
+    /// Schedules new invitations if the last ones are so old that they may have expired.
     pub(super) fn reinvite_if_stale(&mut self, now_ms: u64) {
         let is_stale = |invited_ms| now_ms.saturating_sub(invited_ms) >= REINVITE_AFTER_MS;
         self.due.reinvite |= self.invited_ms.is_some_and(is_stale);

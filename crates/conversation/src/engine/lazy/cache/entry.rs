@@ -183,8 +183,8 @@ impl CacheEntry {
         }
     }
 
-    /// Completes the load, once. Returns whether a nudge is due: nothing has happened for a day, so a member may have
-    /// missed its webhook.
+    /// Completes the load and returns whether a nudge is due, or `None` if the load was completed before. A nudge is due
+    /// when nothing has happened for a day, because a member may have missed its webhook.
     pub(super) fn complete_load(&mut self, now_ms: u64) -> Option<bool> {
         (self.phase == Phase::JustLoaded).then(|| {
             self.phase = Phase::Cached;
