@@ -289,7 +289,7 @@ mod thorough {
             (
                 Visits,
                 Bug::NoticesIgnoredInRecovery,
-                2,
+                4,
                 "restart",
                 "sent_is_seen",
             ),
