@@ -16,6 +16,8 @@ import { groupTopic, privateMessage } from "./envelopes.mjs";
 
 const CIPHER = "chacha20-poly1305";
 const FRAME_PREFIX_BYTES = 32;
+/** The epoch that `privateMessage` writes. */
+const NO_EPOCH = new Uint8Array(8);
 const PUBLISH_ENVELOPES_MAX = 32;
 
 /** @param {...Part} parts */
@@ -150,14 +152,14 @@ export function topicKeys(secret, id) {
     topic: groupTopic(group),
     /** @param {Uint8Array} content */
     seal(content) {
-      const nonce = hmac(nonceKey, sha256(content)).subarray(0, 12);
+      const nonce = hmac(nonceKey, NO_EPOCH, sha256(content)).subarray(0, 12);
       return privateMessage(group, join(nonce, encrypt(cipherKey, nonce, prefix, content)));
     },
     /** @param {Uint8Array} frame */
     open(frame) {
       const sealed = frame.subarray(FRAME_PREFIX_BYTES + (1 << (frame[FRAME_PREFIX_BYTES] >> 6)));
       const cipher = createDecipheriv(CIPHER, cipherKey, sealed.subarray(0, 12))
-        .setAAD(prefix)
+        .setAAD(frame.subarray(0, FRAME_PREFIX_BYTES))
         .setAuthTag(sealed.subarray(-16));
       const padded = join(cipher.update(sealed.subarray(12, -16)), cipher.final());
       return padded.subarray(4, 4 + padded.readUInt32BE());

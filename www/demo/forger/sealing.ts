@@ -70,8 +70,10 @@ export function sealEnvelope(
   const groupId = keys.slice(0, 16);
   const cipherKey = keys.slice(16, 48);
   const nonceKey = keys.slice(48);
-  const mlsPrefix = join([0, 1, 0, 2, groupId.length], groupId, new Uint8Array(8), [1, 0, 0]);
-  const nonce = hmac(sha256, nonceKey, sha256(content)).slice(0, 12);
+  // Epoch 0 lets the forgery expire normally.
+  const epoch = new Uint8Array(8);
+  const mlsPrefix = join([0, 1, 0, 2, groupId.length], groupId, epoch, [1, 0, 0]);
+  const nonce = hmac(sha256, nonceKey, join(epoch, sha256(content))).slice(0, 12);
   const padded = new Uint8Array(Math.ceil((4 + content.length) / BLOCK_BYTES) * BLOCK_BYTES);
   padded.set(join(uint32(content.length), content));
   const sealed = join(nonce, chacha20poly1305(cipherKey, nonce, mlsPrefix).encrypt(padded));
