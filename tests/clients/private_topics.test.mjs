@@ -11,13 +11,13 @@ const VECTORS = [
     ids: [1, 2],
     secret: "6c2b9f6d6531d77860649029cb7d6571e7e4cb2cad2156260030d4832e765f6f",
     group: "5660136cc2e5dd7b04a923fe6794adbd",
-    frameHash: "7e9c3f4d12fd27fdf42435bca0591a4a001a05dc4ac67637c3553d6e5f3e284d",
+    frameHash: "5efb618e0c38012083f988b00ea7f755f8e4837bea8b8d199e7ea9942245c620",
   },
   {
     ids: [1, 2, 3],
     secret: "75f971d7f9a09eecd132ce63f8d8463138ef2532d26c226b185d3865f682fdbf",
     group: "0f5c9820febd69a7797eb9229a6e5a45",
-    frameHash: "10c7061762f9f94e3ce80d10fa05347a31f43dd694e278683b2861041f7e21eb",
+    frameHash: "98053afab9d0ef08b5be53c2e6ede023b481a3d896d5b7162802542836185982",
   },
 ];
 
