@@ -68,6 +68,11 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * SOON
     const alarm = async () => (await objects.call("rester", "stored")).alarm;
     await objects.call("rester", "start");
     await rita.send("agent:rester", "quiet");
+    // Rita can certify her post before her own vote has reached the agent.
+    await eventually(
+      "the agent's record",
+      async () => (await objects.call("rester", "texts", "agent:rita")).length > 0,
+    );
     await objects.call("rester", "rest");
     assert.equal(await alarm(), null);
     assert.deepEqual(await objects.call("rester", "texts", "agent:rita"), ["quiet"]);
