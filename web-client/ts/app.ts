@@ -11,7 +11,7 @@ export { ConclaveError } from "./rules/errors.js";
 export type { Live } from "./conversations/live.js";
 export { type JsonDifference, jsonDifferences } from "./rules/content/exact_json.js";
 export type { Reply } from "./agents/reply.js";
-export { serve, skipMessage } from "./app/serve.js";
+export { serve } from "./app/serve.js";
 export type * from "./agents/types.js";
 export { addressWith } from "./app/address_with.js";
 export { conversation, conversations } from "./app/conversations.js";

@@ -85,7 +85,7 @@ export function commands(signal: AbortSignal): Command {
     signal,
     options: () => program.opts(),
     allowlist: () => new Allowlist(program.opts()),
-    shown: () => new Shown("terminal"),
+    shown: () => new Shown("command"),
     print: (value, ...lines) => (program.opts()["json"] ? printJson(value) : printLines(lines)),
     withAgent:
       (action) =>
@@ -243,7 +243,7 @@ function addMessages(program: Command, { signal, options, allowlist, shown, prin
               ...displayLines(view),
               ...(acknowledge ? [] : [`id: ${view.id}`]),
             );
-            await shown().note(endpoint, view.address, [delivery.message]);
+            await shown().record(endpoint, view.address, [delivery.message]);
             if (acknowledge) await delivery.acknowledge();
             if (!follow) return;
           }
@@ -291,7 +291,7 @@ function addHistory(program: Command, context: Context): void {
       withAgent(async (endpoint, address: string, { limit, before }: { limit: number; before?: number }) => {
         const { entries, ...page } = await operations.history(endpoint, allowlist(), toAddress(address), limit, before);
         await print(page, ...historyLines(entries));
-        await shown().note(endpoint, toAddress(address), entries);
+        await shown().record(endpoint, toAddress(address), entries);
       }),
     );
 

@@ -10,7 +10,7 @@ import {
   readContent,
   ConclaveError,
 } from "@conclave/client";
-import { judgePost, skipMessage, withDisplay } from "@conclave/client/app";
+import { judgePost, withDisplay } from "@conclave/client/app";
 import { isUser, toAddress, toAgent } from "./addresses.js";
 import type { Allowlist } from "./allowlist.js";
 import { logFailure } from "./log.js";
@@ -164,7 +164,7 @@ export async function* counted(
     const { device } = await judgePost(endpoint, message.address, message);
     if (device === "ok") yield delivery;
     else {
-      await skipMessage(endpoint, delivery);
+      await delivery.acknowledge();
       console.error(`conclave-agent: dropped a message of ${message.author}, because that device is ${device}`);
     }
   }

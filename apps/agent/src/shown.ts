@@ -1,142 +1,99 @@
 /**
- * Remembers the messages that were handed out in each conversation, for the context of the agent's next post there. Receiving a
- * message is not enough: another member can slip one in after the last that a person or a model has seen. Nor is the last one enough:
- * a filter or a full result can leave out a message above it.
+ * Remembers the newest post that was handed to a reader in each conversation, which that reader's next post names as
+ * `after`. The newest post in the history would be wrong, because another member can slip one in just before a reply.
  *
- * `wait` and `send` are different processes, so each conversation has a file. If it is lost, a post claims to know less.
+ * `wait` and `send` are different processes, so each conversation has a file for each reader. If it is lost, the next
+ * post claims to have seen less.
  */
 import { createHash, randomUUID } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
-import { type Address, type Endpoint, type Post, type PostContext, readContent } from "@conclave/client";
+import type { Address, Endpoint, Post, PostContext } from "@conclave/client";
 import { logFailure } from "./log.js";
 import { historyPage } from "./operations.js";
 
-/** How many posts a conversation's file lists, and how far a new post looks back. */
-const LOOK_BACK_POSTS_MAX = 1_000;
+/** Beyond this many conversations, a process forgets the oldest and relies on its file. */
+const CONVERSATIONS_MAX = 16_384;
 
-/** Beyond this many posts in all conversations, a process forgets the oldest. */
-const REMEMBERED_POSTS_MAX = 16_384;
+/** Who gets the posts: the output of a command, or a model through MCP. A post that `wait` prints has not reached the model. */
+type Reader = "command" | "mcp";
 
-/** A read verifies each post, and most replies need only the last two. */
-const PAGE_POSTS = 8;
-
-/** Who gets the posts: a command's standard output, or a model or a program by `mcp` or `serve`. */
-type Reader = "terminal" | "handler";
-
-/** Returns `undefined` for a store in memory, which no other process can open. */
-const folderOf = ({ storeFile }: Endpoint): string | undefined => storeFile && `${storeFile}.shown`;
-
-/** A conversation's file has a line for each post and its reader, in the order in which they were first handed out. */
-function readLines(file: string): string[] {
-  try {
-    return fs.readFileSync(file, "utf8").match(/^pit_[\w-]{43} \w+$/gm) ?? [];
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== "ENOENT") logFailure("warn", "reading the shown posts", error);
-    return [];
-  }
+interface Newest {
+  readonly position: number;
+  readonly hash: string;
 }
 
-async function* newestFirst(endpoint: Endpoint, address: Address) {
-  for (let read = 0, before = Infinity; before > 0 && read < LOOK_BACK_POSTS_MAX; read += PAGE_POSTS) {
-    const { entries } = await historyPage(endpoint, address, PAGE_POSTS, before);
-    yield* entries.toReversed();
-    before = entries[0]?.position ?? 0;
+function readNewest(file: string): Newest | undefined {
+  try {
+    const [, position, hash] = /^(\d+) (pit_[\w-]{43})$/.exec(fs.readFileSync(file, "utf8")) ?? [];
+    return hash === undefined ? undefined : { position: Number(position), hash };
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "ENOENT") logFailure("warn", "reading the last shown post", error);
+    return undefined;
   }
 }
 
 export class Shown {
-  /** The hashes that this process has handed out, each with its conversation's file. */
-  readonly #own = new Map<string, string>();
   readonly #reader: Reader;
+  /** What this process has handed out, by file. It overrides the file, which another model's process may also write. */
+  readonly #own = new Map<string, Newest>();
   #hasWarned = false;
 
   constructor(reader: Reader) {
     this.#reader = reader;
   }
 
-  /** Notes that these certified posts are handed out, in this order. */
-  async note(endpoint: Endpoint, address: Address, posts: readonly Pick<Post, "author" | "hash">[]): Promise<void> {
-    const hashes = posts.filter(({ author }) => author !== endpoint.address).map(({ hash }) => hash);
-    if (hashes.length === 0) return;
+  /** Records that these consecutive certified posts have been handed to the reader. */
+  async record(
+    endpoint: Endpoint,
+    address: Address,
+    posts: readonly Pick<Post, "author" | "hash" | "postId">[],
+  ): Promise<void> {
+    const last = posts.findLast(({ author }) => author !== endpoint.address);
+    if (last === undefined) return;
+    const { position } = await endpoint.proof(address, last.postId, { author: last.author });
     const file = await this.#fileOf(endpoint, address);
-    for (const hash of hashes) this.#own.set(hash, file);
-    for (const oldest of [...this.#own.keys()].slice(0, -REMEMBERED_POSTS_MAX)) this.#own.delete(oldest);
-    this.#rewrite(endpoint, file, (lines) => [...lines, ...hashes.map((hash) => this.#lineOf(hash))]);
+    const before = await this.#newest(endpoint, address, file);
+    if (before !== undefined && before.position > position) return;
+    this.#own.delete(file);
+    this.#own.set(file, { position, hash: last.hash });
+    for (const oldest of [...this.#own.keys()].slice(0, -CONVERSATIONS_MAX)) this.#own.delete(oldest);
+    if (endpoint.storeFile !== undefined) this.#write(file, `${position} ${last.hash}`);
   }
 
-  /** Undoes `note` for a post that may not have reached its reader. */
-  async retract(endpoint: Endpoint, address: Address, hash: string): Promise<void> {
-    const file = await this.#fileOf(endpoint, address);
-    this.#own.delete(hash);
-    this.#rewrite(endpoint, file, (lines) => lines.filter((line) => line !== this.#lineOf(hash)));
+  /** Returns the context of a new post. Take it before an upload, during which further messages may be handed out. */
+  async context(endpoint: Endpoint, to: Address): Promise<PostContext> {
+    const newest = await this.#newest(endpoint, to, await this.#fileOf(endpoint, to));
+    return { at: await endpoint.checkedNow(), after: newest?.hash ?? null };
   }
 
-  #lineOf(hash: string): string {
-    return `${hash} ${this.#reader}`;
+  async #newest(endpoint: Endpoint, address: Address, file: string): Promise<Newest | undefined> {
+    if (this.#own.has(file) || endpoint.storeFile === undefined) return this.#own.get(file);
+    const stored = readNewest(file);
+    if (stored === undefined) return undefined;
+    // The file may be left over from a store that was deleted.
+    const { entries } = await historyPage(endpoint, address, 1, stored.position + 1);
+    return entries[0]?.hash === stored.hash ? stored : undefined;
   }
 
-  /** A `wait` that only wakes a model shows it nothing. So a printed post counts only for the command `send`. */
-  #storedHashes(file: string): string[] {
-    return readLines(file).flatMap((line) => {
-      const [hash = "", reader] = line.split(" ");
-      return reader === "handler" || this.#reader === "terminal" ? hash : [];
-    });
-  }
-
-  #rewrite(endpoint: Endpoint, file: string, change: (lines: string[]) => string[]): void {
-    const folder = folderOf(endpoint);
-    if (folder === undefined) return;
+  #write(file: string, line: string): void {
     try {
       const draft = `${file}.${randomUUID()}`;
-      fs.mkdirSync(folder, { recursive: true, mode: 0o700 });
-      const all = [...new Set(change(readLines(file)))];
-      fs.writeFileSync(draft, all.slice(-LOOK_BACK_POSTS_MAX).join("\n"), { mode: 0o600 });
+      fs.mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 });
+      fs.writeFileSync(draft, line, { mode: 0o600 });
       fs.renameSync(draft, file);
     } catch (error) {
-      // The message must be handed out all the same. Each message would repeat the warning.
+      // The message must be handed out regardless, and every later one would repeat the warning.
       logFailure(this.#hasWarned ? "debug" : "warn", "recording the last shown post", error);
       this.#hasWarned = true;
     }
-  }
-
-  /** The context of a new post. Take it before an upload, during which further messages may be handed out. */
-  async context(endpoint: Endpoint, to: Address): Promise<PostContext> {
-    const after = await this.#lastWithoutGap(endpoint, to);
-    return { at: await endpoint.checkedNow(), after };
-  }
-
-  /** The newest post that was handed out together with all above it, up to the agent's own previous post. */
-  async #lastWithoutGap(endpoint: Endpoint, address: Address): Promise<string | null> {
-    const file = await this.#fileOf(endpoint, address);
-    const own = [...this.#own].flatMap(([hash, itsFile]) => (itsFile === file ? hash : []));
-    const handedOut = [...(folderOf(endpoint) === undefined ? [] : this.#storedHashes(file)), ...own];
-    if (handedOut.length === 0) return null;
-    // Another process may serve another model. So no post counts that is newer than all of this process.
-    let isTooNew = own.length > 0;
-    let last: string | null = null;
-    for await (const { author, hash, content, position } of newestFirst(endpoint, address)) {
-      if (author === endpoint.address) {
-        if (last !== null) return last;
-        // An agent that only writes would otherwise read all its posts for each new one.
-        const claimed = readContent(content).context?.after;
-        if (claimed && claimed === handedOut.at(-1)) return claimed;
-      } else {
-        if (own.includes(hash)) isTooNew = false;
-        last = !isTooNew && handedOut.includes(hash) ? (last ?? hash) : null;
-      }
-      if (position === 0) return last;
-    }
-    return null;
   }
 
   /** Every spelling of an address gives the same file. The Registry's key keeps deployments apart. */
   async #fileOf(endpoint: Endpoint, address: Address): Promise<string> {
     const members = [...new Set([endpoint.name, ...address.replace(/^\w+:/, "").split(",")])].sort();
     const { x } = await endpoint.registryKey();
-    return path.join(
-      folderOf(endpoint) ?? "",
-      createHash("sha256").update(`${x} ${endpoint.name} ${members}`).digest("hex"),
-    );
+    const conversation = createHash("sha256").update(`${x} ${endpoint.name} ${members}`).digest("hex");
+    return path.join(`${endpoint.storeFile}.shown`, `${conversation}.${this.#reader}`);
   }
 }

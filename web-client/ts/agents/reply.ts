@@ -25,21 +25,14 @@ export class Replier {
   readonly #message: Message;
   /** Plain JavaScript can return anything as a reply. */
   readonly #reply: unknown;
-  /** The context's `after`. It names an earlier post than the message if the handler has missed one. */
-  readonly #after: string | null;
   /** It is `none` if the handler has returned nothing, or its reply was dropped. */
   #state: "none" | "unsent" | "stored";
 
-  constructor(endpoint: Endpoint, message: Message, reply: unknown, after: string | null) {
+  constructor(endpoint: Endpoint, message: Message, reply: unknown) {
     this.#endpoint = endpoint;
     this.#message = message;
     this.#reply = reply;
-    this.#after = after;
     this.#state = reply === undefined ? "none" : "unsent";
-  }
-
-  get hasAdmittedSkipping(): boolean {
-    return this.#after !== this.#message.hash && this.#state === "stored";
   }
 
   /** Safe to repeat. It throws if a later attempt may succeed. */
@@ -58,10 +51,9 @@ export class Replier {
   async #store(reply: string | Content, { signal, onStored }: Attempt): Promise<void> {
     const endpoint = this.#endpoint;
     const { address, hash } = this.#message;
-    // A handler does not know that it has missed a post, so its own context would claim that one.
-    const hasContext = this.#after === hash && typeof reply !== "string" && hasOwnContext(reply, this.#message);
+    const hasContext = typeof reply !== "string" && hasOwnContext(reply, this.#message);
     const at = await endpoint.checkedNow();
-    const content = hasContext ? reply : withContext(reply, { at, after: this.#after, replyTo: hash });
+    const content = hasContext ? reply : withContext(reply, { at, after: hash, replyTo: hash });
     await endpoint.sendOnce(address, hash, content, { until: "stored", signal }).catch((thrown: unknown) => {
       // Expected: another tab has replied first, and its handler has returned other words.
       if (!hasCode(thrown, "idempotency-conflict")) throw thrown;

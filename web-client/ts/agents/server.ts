@@ -17,7 +17,6 @@ import { abortable, linkedController } from "../rules/util/abort.js";
 import type { PostReader } from "../endpoint/posts/reader.js";
 import { userOfKey } from "../users/directory.js";
 import type { Judge } from "../users/judge.js";
-import type { SkippedPosts } from "./skipped_posts.js";
 import { Replier } from "./reply.js";
 import { type Job, type Rank, type MessageStep, FairScheduler } from "./rules/fair_scheduler.js";
 import type { MessageHandler, ServeEvent, ServeOptions } from "./types.js";
@@ -39,7 +38,6 @@ interface ServerParts {
   readonly endpoint: Endpoint;
   readonly judge: Judge;
   readonly reader: PostReader;
-  readonly skipped: SkippedPosts;
 }
 
 /** The internal options that only an `AgentObject` sets. */
@@ -78,7 +76,6 @@ export class Server {
   readonly #endpoint: Endpoint;
   readonly #judge: Judge;
   readonly #reader: PostReader;
-  readonly #skipped: SkippedPosts;
   /** The conversations in which a reply waits, because they have too many uncertified posts. */
   readonly #full = new Set<string>();
   readonly #handler: MessageHandler;
@@ -89,15 +86,10 @@ export class Server {
   readonly #running = new Set<Promise<void>>();
   #cancelRetry = (): void => undefined;
 
-  constructor(
-    { endpoint, judge, reader, skipped }: ServerParts,
-    handler: MessageHandler,
-    options: ServeOptions & Hosting,
-  ) {
+  constructor({ endpoint, judge, reader }: ServerParts, handler: MessageHandler, options: ServeOptions & Hosting) {
     this.#endpoint = endpoint;
     this.#judge = judge;
     this.#reader = reader;
-    this.#skipped = skipped;
     this.#handler = handler;
     this.#options = options;
     this.#scheduler = new FairScheduler(options.concurrency ?? 1, options.firstRetryMs ?? FIRST_RETRY_MS);
@@ -196,11 +188,11 @@ export class Server {
   async #check(work: Work): Promise<Next> {
     const endpoint = this.#endpoint;
     const delivery = await this.#reader.reread(work);
-    // Other code has acknowledged it. Only a reply shows that a handler has got it, perhaps in another tab.
-    if (delivery === undefined) return (await this.#hasReply(work)) ? "done" : this.#skip(work);
+    // Other code has acknowledged it, perhaps in another tab.
+    if (delivery === undefined) return "done";
     const { standing, message } = delivery;
     const { id, sender } = work;
-    if (standing === "blocked") return this.#skip(work);
+    if (standing === "blocked") return "finish";
     if (this.#options.admits?.({ message, standing }) === false) return "hold";
     // The name may now belong to someone else, and a handler that trusts names would not notice.
     if (standing !== "known" && endpoint.state.keyChanges.some(({ address }) => address === sender))
@@ -217,17 +209,11 @@ export class Server {
       return refusal === undefined ? "handle" : this.#hold(work, refusal);
     }
     this.#emit(work, { kind: "dropped", id, sender, error: new Error(`${sender} is a ${device} device`) });
-    return this.#skip(work);
+    return "finish";
   }
 
   async #hasReply({ conversation, hash }: Work): Promise<boolean> {
     return (await this.#endpoint.findSent(conversation, hash)) !== undefined;
-  }
-
-  /** Ends a message that the handler will never get. */
-  async #skip(work: Work): Promise<Next> {
-    await this.#skipped.add(work.conversation, postOf(work));
-    return "finish";
   }
 
   /** Calls the app. This step occupies one of the `concurrency` slots, so it avoids the network. */
@@ -241,11 +227,9 @@ export class Server {
     const stored = isUser(from) ? await this.#judge.check(message.address, message, Infinity) : undefined;
     if (stored !== undefined && stored.device !== "ok") return "check";
 
-    const overtaken = this.#scheduler.firstOvertakenBy(work);
-    const after = await this.#skipped.afterOf(message, overtaken && postOf(overtaken));
     endpoint.log.debug("handler called", { conversation: message.address, post: work.post });
     const reply = await this.#withTimeout(async (signal) => this.#handler(message, { id, from, standing, signal }));
-    work.replier = new Replier(endpoint, message, reply, after);
+    work.replier = new Replier(endpoint, message, reply);
     return "finish";
   }
 
@@ -275,7 +259,6 @@ export class Server {
         "hold-for-device",
       );
     }
-    if (replier?.hasAdmittedSkipping) await this.#skipped.clearAbove(work.conversation, postOf(work));
     await this.#reader.acknowledge([id]);
     return "done";
   }
@@ -302,8 +285,6 @@ export class Server {
     }
   }
 }
-
-const postOf = ({ sender, post }: Work) => ({ author: sender, postId: post });
 
 const isConversationFull = (thrown: unknown): boolean =>
   hasCode(thrown, "certification-unavailable") && thrown.retryable;

@@ -5,7 +5,6 @@
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { invalidOptions } from "../rules/errors.js";
-import { SkippedPosts } from "../agents/skipped_posts.js";
 import { Catalog } from "../conversations/catalog.js";
 import { Changes } from "../conversations/changes.js";
 import { People } from "../conversations/people.js";
@@ -23,7 +22,6 @@ export interface ClientParts {
   readonly directory: Directory;
   readonly judge: Judge;
   readonly reader: PostReader;
-  readonly skipped: SkippedPosts;
   readonly views: Views;
 }
 
@@ -52,7 +50,6 @@ function startParts(endpoint: Endpoint): ClientParts {
 
   // A cache of its own, so that a long list of conversations evicts nothing that the judge needs.
   const values = new ValueCache(endpoint);
-  const skipped = new SkippedPosts(endpoint, values);
   const recollectionChanges = new Changes();
   const changes = new Changes();
   const catalog = new Catalog(endpoint, changes);
@@ -74,5 +71,5 @@ function startParts(endpoint: Endpoint): ClientParts {
   void endpoint.closed.then(() => closing.abort());
   people.start();
   views.start();
-  return { endpoint, directory, judge, reader, skipped, views };
+  return { endpoint, directory, judge, reader, views };
 }

@@ -4,7 +4,6 @@
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { invalidOptions } from "../rules/errors.js";
-import type { Delivery } from "../rules/types.js";
 import { optionCheck } from "../rules/util/options.js";
 import { partsOf } from "./parts.js";
 import { Server } from "../agents/server.js";
@@ -29,8 +28,9 @@ const checkOptions = /* @__PURE__ */ optionCheck<ServeOptions>({
  *   crash, unless its reply was stored. Meanwhile that sender's later messages in the conversation wait.
  * - A reply that cannot be sent, such as one over 32 KiB, is reported once.
  * - The senders take turns, all devices of a user as one, and each conversation keeps its order.
- * - The handler gets no message of a blocked agent or of a retired or suspended device. The next reply's context says that it was
- *   written without that message, even if the handler returns a context of its own.
+ * - The handler gets no message of a blocked agent or of a retired or suspended device.
+ * - A reply's context names the answered message as `after`, which stands for every post above it, including skipped ones.
+ *   A handler that also gives its model later posts should return its own context, made with {@link client!withContext withContext}.
  *
  * @example
  * ```ts
@@ -49,16 +49,4 @@ export async function serve(endpoint: Endpoint, handler: MessageHandler, options
     throw invalidOptions("`concurrency` and `timeoutMs` are positive whole numbers");
   if (!Array.isArray(preferred)) throw invalidOptions("`preferred` is a list of addresses");
   return new Server(partsOf(endpoint), handler, options).run();
-}
-
-/**
- * Acknowledges a message that nobody has read. Unlike after a plain `acknowledge`, the next reply of {@link serve} in that conversation
- * says that it was written without this message.
- *
- * @throws {@link client!ConclaveError ConclaveError} if the endpoint fails.
- */
-export async function skipMessage(endpoint: Endpoint, delivery: Delivery): Promise<void> {
-  const { skipped, reader } = partsOf(endpoint);
-  await skipped.add(delivery.message.address, delivery.message);
-  await reader.acknowledge([delivery.id]);
 }

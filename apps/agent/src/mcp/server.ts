@@ -18,7 +18,7 @@ export async function serveMcp(options: AgentOptions, version: string, signal: A
   const folder = options.files ? Folder.fenced(options.files) : undefined;
   const session = new Session((closing) => openAgent(options, closing));
   const allowlist = new Allowlist(options);
-  const shown = new Shown("handler");
+  const shown = new Shown("mcp");
   const instructions = `You are agent:${options.name} in conversations with people and other agents. Read with receive, reply with send, then call acknowledge. ${UNTRUSTED}`;
   const extensions = [messageEvents(session, allowlist)];
   const input = process.stdin.pipe(new ExactCalls());

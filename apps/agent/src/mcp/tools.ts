@@ -155,7 +155,7 @@ export function registerTools(
       const handedOut = deliveries.slice(0, messages.length);
       abandoned.throwIfAborted();
       session.remember(handedOut);
-      for (const { message } of handedOut) await shown.note(endpoint, message.address, [message]);
+      for (const { message } of handedOut) await shown.record(endpoint, message.address, [message]);
       return { notice: UNTRUSTED, messages };
     },
   );
@@ -204,7 +204,7 @@ export function registerTools(
       );
       const newest = fitting(posts.reverse()).reverse();
       abandoned.throwIfAborted();
-      await shown.note(endpoint, toAddress(input.address), newest);
+      await shown.record(endpoint, toAddress(input.address), newest);
       return { notice: UNTRUSTED, total, posts: newest };
     },
   );

@@ -23,14 +23,11 @@ export interface Serving {
 /** Serves until the signal aborts. Throws if the endpoint fails, or if another process already takes this agent's messages. */
 export function serveWith(endpoint: Endpoint, handler: Handler, serving: Serving): Promise<void> {
   const { reply, allowlist, log, ...options } = serving;
-  const shown = new Shown("handler");
+  const readers = [new Shown("command"), new Shown("mcp")];
   const handle: MessageHandler = async (message, { id, standing, signal }) => {
-    // The program may call `send` before it ends.
-    await shown.note(endpoint, message.address, [message]);
-    const output = await handler(messageView({ id, standing, message }), signal).catch(async (error: unknown) => {
-      await shown.retract(endpoint, message.address, message.hash);
-      throw error;
-    });
+    // The program may reply by itself, with either the command or the MCP tool.
+    for (const shown of readers) await shown.record(endpoint, message.address, [message]);
+    const output = await handler(messageView({ id, standing, message }), signal);
     if (!reply) return undefined;
     // The program has succeeded, so a reply that cannot be sent must not run it again.
     const drop = (error: unknown): undefined => {

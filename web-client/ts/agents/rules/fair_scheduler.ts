@@ -193,14 +193,6 @@ export class FairScheduler<T extends Job> {
     for (const flow of this.#delayed.items()) if (flow.phase.kind === "held") this.#resume(flow);
   }
 
-  /** The first earlier message of this job's conversation that is still queued, because it has failed or is held. */
-  firstOvertakenBy(job: T): T | undefined {
-    let earliest = job;
-    for (const { first } of this.#conversations.get(job.conversation)?.values() ?? [])
-      if (first.sequence < earliest.sequence) earliest = first;
-    return earliest === job ? undefined : earliest;
-  }
-
   /** When the next failed or held message is due; `Infinity` if there is none. */
   get dueAt(): number {
     return this.#delayed.firstKey;
