@@ -20,7 +20,7 @@ const RULES_LIBRARIES = {
   "node_modules/bidi-js/": "rules/content/bidi.ts",
   "node_modules/image-dimensions/": "rules/content/picture.ts",
   "node_modules/linkify-it/": "rules/content/linkify.ts",
-  "node_modules/@noble/hashes/": "rules/display/digest.ts",
+  "node_modules/@noble/hashes/": "conversations/rules/value_key.ts",
 };
 
 /** The folders that an app downloads with `Endpoint`. */

@@ -40,7 +40,7 @@ await build({
     "rules/content/bidi.js",
     "rules/content/linkify.js",
     "rules/content/picture.js",
-    "rules/display/digest.js",
+    "conversations/rules/value_key.js",
   ].map((script) => path.join(dist, script)),
   outdir: dist,
   outbase: dist,

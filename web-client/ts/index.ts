@@ -29,7 +29,6 @@ export { safeFileName } from "./rules/content/file_name.js";
 export { textBlocks } from "./rules/content/blocks.js";
 export { markedJson, markHidden } from "./rules/content/hidden.js";
 export {
-  type AnnouncedPosts,
   type ContentReading,
   type FilePart,
   type PostContext,

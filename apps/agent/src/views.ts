@@ -54,6 +54,7 @@ const MARK_TEXTS: Readonly<Record<PostMark["kind"], string>> = {
   "stray-reply": "It answers a message that is not above it.",
   unchecked: "It is not checked whether its author was shown the messages above.",
   crossed: "Its author says that it had not seen every message above.",
+  reordered: "Its author says that it was shown messages in another order.",
   "no-context": "It may answer an earlier message than the one above.",
   disguise: "A person and a program may read it differently.",
 };

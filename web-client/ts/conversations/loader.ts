@@ -60,8 +60,8 @@ export interface LoadedPage<R> {
 
 /** The page of an open view. */
 export interface LoadedConversation extends LoadedPage<Row> {
-  /** The hash of the first unread or held post above the rows. */
-  readonly buried: string | undefined;
+  /** The first unread or held post above the rows. */
+  readonly buried: Unacknowledged | undefined;
 }
 
 export class ConversationLoader {
@@ -175,7 +175,7 @@ export class ConversationLoader {
     for (;;) {
       const loaded = [...this.#pages.earlier, ...posts];
       const rows: Row[] = [];
-      // The work for one row is bounded, but a stranger can send many slow texts, quotations and digests.
+      // The work for one row is bounded, but a stranger can send many slow texts and quotations.
       await inSlices(this.#rows.rowsOf(loaded, facts), monotonic, (row) => rows.push(row));
       if (!this.#pages.canReadEarlier) return rows;
       const hasGap = facts.belowGap !== undefined;

@@ -13,7 +13,7 @@ const QUESTION = postOf("question");
 
 /** What Ann's tabs share: one stored value, and a clock that the test moves. */
 class Profile {
-  notes;
+  entries;
   writes = 0;
   failures = [];
   timers = new Set();
@@ -28,17 +28,17 @@ class Profile {
 
   forget() {
     this.listed.clear();
-    this.notes = undefined;
+    this.entries = undefined;
   }
 
   /** Returns a tab's `show`, which resolves with the changed rows. Its window has only the last certified post. */
   openTab(closed = new AbortController().signal) {
     const update = async (_, change) => {
       await this.beforeWrite();
-      const before = JSON.stringify(this.notes);
-      this.notes = change(this.notes);
-      if (JSON.stringify(this.notes) !== before) this.writes += 1;
-      return this.notes;
+      const before = JSON.stringify(this.entries);
+      this.entries = change(this.entries);
+      if (JSON.stringify(this.entries) !== before) this.writes += 1;
+      return this.entries;
     };
     const startTimer = (fire) => {
       this.timers.add(fire);
@@ -60,7 +60,7 @@ class Profile {
       const history = certified.map((post, position) => ({ ...post, position }));
       const entries = history.slice(-1);
       const source = {
-        notesOn: async () => this.notes ?? [],
+        recollectionOf: async () => this.entries ?? [],
         history: async (_, after, limit) => ({ entries: history.slice(after, after + limit) }),
       };
       const rows = [...entries.map((entry) => ({ ...entry, entry })), ...pending];
@@ -78,7 +78,7 @@ test("a post that is only announced is stored at once, and the certificates abov
   await settle();
   await show([OFFER], [announced]);
   await settle();
-  assert.deepEqual([profile.writes, profile.notes[0].posts.length], [1, 2]);
+  assert.deepEqual([profile.writes, profile.entries[0].posts.length], [1, 2]);
 });
 
 test("proposed posts that stay uncertified cost one late write, and another when they are certified", async () => {
@@ -90,7 +90,7 @@ test("proposed posts that stay uncertified cost one late write, and another when
   await profile.fireTimers();
   await show([OFFER, QUESTION]);
   await profile.fireTimers();
-  assert.deepEqual([profile.writes, profile.notes], [2, undefined]);
+  assert.deepEqual([profile.writes, profile.entries], [2, undefined]);
 });
 
 test("a post that is certified in time costs no write", async () => {
@@ -119,7 +119,7 @@ test("two tabs come to rest without a warning, although one is behind", async ()
   const showBoth = async () => [...(await ahead([OFFER], [QUESTION])), ...(await behind([OFFER], [QUESTION]))];
   await showBoth();
   await profile.fireTimers();
-  assert.deepEqual([await showBoth(), profile.timers.size, profile.notes.length], [[], 0, 1]);
+  assert.deepEqual([await showBoth(), profile.timers.size, profile.entries.length], [[], 0, 1]);
 });
 
 test("a failed write is logged, and only the next read tries it again", async (t) => {
@@ -163,5 +163,5 @@ test("a conversation that another tab forgets during the write leaves nothing be
   await profile.openTab()([], [OFFER]);
   t.mock.method(profile, "beforeWrite", () => profile.forget(), { times: 1 });
   await profile.fireTimers();
-  assert.deepEqual([profile.notes, profile.failures], [undefined, []]);
+  assert.deepEqual([profile.entries, profile.failures], [undefined, []]);
 });

@@ -8,7 +8,7 @@ import { CoalescingTask } from "../rules/util/coalescing_task.js";
 import { RECOLLECTION } from "../rules/conversation_keys.js";
 import { only } from "./changes.js";
 import type { LoadedConversation } from "./loader.js";
-import { type Note, Recollection, type Tail } from "./rules/recollection.js";
+import { Recollection, type RecollectionEntry, type Tail } from "./rules/recollection.js";
 import type { Row } from "./rules/types.js";
 import { valueKey } from "./rules/value_key.js";
 import type { Services } from "./services.js";
@@ -51,9 +51,9 @@ export class RecollectionStore {
   /** Call this with everything that the view is about to show, one call at a time. */
   async show(loaded: LoadedConversation): Promise<void> {
     const before = this.#stored;
-    const notes = await loaded.source.notesOn(this.#address);
-    if (notes === undefined) return;
-    if (!this.#isWriting && this.#stored === before) this.#takeStored(notes, before);
+    const entries = await loaded.source.recollectionOf(this.#address);
+    if (entries === undefined) return;
+    if (!this.#isWriting && this.#stored === before) this.#takeStored(entries, before);
     // Each post is passed once, so this costs less than the engine has spent on it.
     for (let { start } = this.#current; start < loaded.total; { start } = this.#current) {
       const certified = await this.#postsFrom(start, loaded);
@@ -62,10 +62,10 @@ export class RecollectionStore {
     }
     if (this.#current.awaitsFirstPost) await this.#compareFirstPost(loaded);
     const tail = tailOf(loaded, this.#services.endpoint.address);
-    const noted = new Set(this.#current.uncertified);
-    this.#current = this.#current.show(tail).compareInterleaving(loaded.rows, tail);
-    // She may close the page at any moment. A proposed post can wait, because her engine has locked it.
-    const isUrgent = ({ hash, progress }: Row): boolean => progress?.stage === "sent" && !noted.has(hash);
+    const remembered = new Set(this.#current.uncertified);
+    this.#current = this.#current.show(tail);
+    // The page may close at any moment. A proposed post can wait, because this member's engine has locked it.
+    const isUrgent = ({ hash, progress }: Row): boolean => progress?.stage === "sent" && !remembered.has(hash);
     if ([...tail.pending, ...tail.preview].some(isUrgent)) void this.trySave();
     else this.#schedule();
   }
@@ -75,26 +75,15 @@ export class RecollectionStore {
     return this.#writes.idle();
   }
 
-  /** See `Recollection.reach`. */
-  reach(hashes: ReadonlySet<string>): void {
-    this.#current = this.#current.reach(hashes);
-    this.#schedule();
-  }
-
-  /** Stores the recollection now, after an optional change. */
-  async save(change = (current: Recollection) => current): Promise<void> {
+  /** Stores the recollection now, after an optional change. A failure is logged, and the view's next read retries. */
+  async trySave(change = (current: Recollection) => current): Promise<void> {
     this.#current = change(this.#current);
-    await this.#writes.run();
-  }
-
-  /** Like `save`, but only logs a failure. The view's next read then tries again. */
-  async trySave(change?: (current: Recollection) => Recollection): Promise<void> {
-    await this.save(change).catch(this.#services.endpoint.log.onFailure("storing which posts were shown"));
+    await this.#writes.run().catch(this.#services.endpoint.log.onFailure("storing which posts were shown"));
   }
 
   /** Where the store differs from what this tab `expected`, another tab or an earlier visit has written it. */
-  #takeStored(notes: readonly Note[] | undefined, expected: Recollection): void {
-    this.#stored = new Recollection(notes);
+  #takeStored(entries: readonly RecollectionEntry[] | undefined, expected: Recollection): void {
+    this.#stored = new Recollection(entries);
     this.#current = this.#current.merge(expected, this.#stored);
   }
 
@@ -145,17 +134,20 @@ export class RecollectionStore {
     const wanted = this.#current;
     this.#isWriting = true;
     try {
-      const written = await endpoint.values.update<Note[]>(valueKey(RECOLLECTION, this.#address), (stored) => {
-        const { notes } = new Recollection(stored).merge(before, wanted);
-        return notes.length > 0 ? notes : undefined;
-      });
+      const written = await endpoint.values.update<RecollectionEntry[]>(
+        valueKey(RECOLLECTION, this.#address),
+        (stored) => {
+          const { entries } = new Recollection(stored).merge(before, wanted);
+          return entries.length > 0 ? entries : undefined;
+        },
+      );
       this.#takeStored(written, wanted);
       // Another tab's `forget` can overtake this write.
       if (written && (await this.#isForgotten())) await endpoint.values.delete(valueKey(RECOLLECTION, this.#address));
     } finally {
       this.#isWriting = false;
     }
-    // The view may have to show another tab's notes.
+    // The view may have to show another tab's entries.
     recollectionChanges.report(only(this.#address));
   }
 }

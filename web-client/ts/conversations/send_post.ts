@@ -12,8 +12,8 @@ import { abortable } from "../rules/util/abort.js";
 import { isBlob } from "../rules/util/kinds.js";
 import { optionCheck } from "../rules/util/options.js";
 import type { Roster } from "./roster.js";
-import type { Doubts } from "./rules/recollection.js";
-import { contextOfDoubts, contextOfLater, contextOfShown } from "./rules/shown.js";
+import type { Discrepancies } from "./rules/recollection.js";
+import { contextOf, type Shown } from "./rules/shown.js";
 import type { Row } from "./rules/types.js";
 import type { ConversationSendOptions } from "./types.js";
 
@@ -33,6 +33,9 @@ function bodyOf(content: string | Content, hasFiles: boolean): Content {
   throw new ConclaveError("content-invalid", "the post has neither a part nor a file");
 }
 
+/** The facts for a context that a view must look up. */
+export type Recalled = Pick<Shown, "changed" | "absent" | "lastRead">;
+
 /** What a send needs of its view. */
 interface Sender {
   readonly endpoint: Endpoint;
@@ -41,15 +44,15 @@ interface Sender {
   /** The rows that count as shown, unless the options have others. */
   readonly lastShown: readonly Row[];
   /** See `LoadedConversation.earlier`. */
-  readonly earlier: readonly HistoryEntry[] | undefined;
-  readonly findDoubts: () => Promise<Doubts | undefined>;
-  /** Called when a stored post admits them. It must not reject. */
-  readonly onAdmitted: (doubts: Doubts) => Promise<void>;
+  readonly earlier: readonly HistoryEntry[];
+  readonly recall: () => Promise<Recalled>;
+  /** Called once a stored post has reported discrepancies in its context. It must not reject. */
+  readonly onReported: (discrepancies: Discrepancies) => Promise<void>;
 }
 
 /** See `ConversationActions.send`. */
 export function sendPost(
-  { endpoint, address, roster, lastShown, earlier, findDoubts, onAdmitted }: Sender,
+  { endpoint, address, roster, lastShown, earlier, recall, onReported }: Sender,
   content: string | Content,
   options: ConversationSendOptions,
 ): Promise<SentPost> {
@@ -61,12 +64,11 @@ export function sendPost(
     if (replyTo && replyTo.hash === undefined) throw invalidOptions("`replyTo` is a row, not its hash");
     const files = Array.from(options.files ?? []);
     const body = [...bodyOf(content, files.length > 0)];
-    const seen = contextOfShown(shown, endpoint.address, earlier);
-    const later = contextOfLater(shown, lastShown, endpoint.address);
-    // Before the upload. A change during a slow upload must mark her next post, and not this one.
-    const finding = findDoubts();
+    const rows = { own: endpoint.address, reached: [...shown], present: lastShown, earlier };
+    // This starts before the upload, because a change during a slow upload must mark the next post and not this one.
+    const recalling = recall();
     // Expected: the error that is thrown below.
-    finding.catch(() => undefined);
+    recalling.catch(() => undefined);
     // Only this post waits for its files. Without files nothing is awaited, so posts keep the order of their calls.
     if (files.length > 0) {
       await abortable(roster.checkPosting(), signal);
@@ -74,14 +76,14 @@ export function sendPost(
     }
     await waitForTurn(address, signal);
     await abortable(roster.checkPosting(), signal);
-    const doubts = await abortable(finding, signal);
-    const admission = doubts && contextOfDoubts(shown, doubts);
+    const recalled = await abortable(recalling, signal);
+    const context = contextOf({ ...rows, ...recalled });
     const at = await endpoint.checkedNow();
     signal?.throwIfAborted();
-    const post = withContext(body, { at, ...seen, ...later, ...admission, ...(replyTo && { replyTo: replyTo.hash }) });
+    const post = withContext(body, { at, ...context, ...(replyTo && { replyTo: replyTo.hash }) });
     // Without the signal: if the call rejected and the post were still stored, the person would send it twice.
     const sent = await endpoint.send(address, post, { until: "stored" });
-    if (admission) await onAdmitted(doubts);
+    if (recalled.changed.length > 0 || recalled.absent.length > 0) await onReported(recalled);
     return sent;
   });
 }

@@ -14,7 +14,7 @@ import type { Catalog, Listing } from "./catalog.js";
 import type { Changes } from "./changes.js";
 import type { People } from "./people.js";
 import type { Latest } from "./rules/list.js";
-import type { Note } from "./rules/recollection.js";
+import type { RecollectionEntry } from "./rules/recollection.js";
 import type { ShownPost } from "./rules/rows.js";
 import type { ReadMarks } from "./rules/unread.js";
 import { valueKey } from "./rules/value_key.js";
@@ -38,8 +38,8 @@ export interface Source {
   end(address: Address, after: number, limit: number): Promise<Excerpt>;
   /** See `Unread.marksOf`. */
   marksOf(address: Address, hasPending: boolean): Promise<ReadMarks<Unacknowledged>>;
-  /** The stored notes of a conversation's `Recollection`; `undefined` if this source cannot read them. */
-  notesOn(address: Address): Promise<readonly Note[] | undefined>;
+  /** The stored entries of a conversation's `Recollection`; `undefined` if this source cannot read them. */
+  recollectionOf(address: Address): Promise<readonly RecollectionEntry[] | undefined>;
   /** See `People.check`. */
   check(address: Address, posts: readonly ShownPost[]): Promise<ReadonlyMap<ShownPost, DeviceCheck>>;
   /** Updates a conversation's position in the list. Resolves with `undefined` if nothing was stored. */
@@ -89,7 +89,7 @@ function completeSource({ endpoint, changes, catalog, people, unread, values }: 
     history,
     end: (address, after, limit) => ends.get(address, () => history(address, after, limit)),
     marksOf: (address, hasPending) => unread.marksOf(address, hasPending),
-    notesOn: async (address) => (await values.get<Note[]>(valueKey(RECOLLECTION, address))) ?? [],
+    recollectionOf: async (address) => (await values.get<RecollectionEntry[]>(valueKey(RECOLLECTION, address))) ?? [],
     check: (address, posts) => people.check(address, posts),
     storePosition: (address, change) => endpoint.values.update(valueKey(LATEST, address), change),
   };
@@ -107,7 +107,7 @@ function earlySource(early: EarlyStore, people: People, complete: Source): Sourc
     history,
     end: history,
     marksOf: async () => ({ deliveries: [], seen: new Set() }),
-    notesOn: async () => undefined,
+    recollectionOf: async () => undefined,
     check: async () => new Map(),
     storePosition: async () => undefined,
   };

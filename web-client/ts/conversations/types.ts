@@ -46,7 +46,8 @@ export interface ConversationActions {
    * Marks the `shown` rows and the pages before them as read, in every tab. It acknowledges their deliveries, so `Endpoint.messages`
    * no longer returns them. The default is the rows that `get`, `load` or `subscribe` gave last.
    * For a post that is being certified, it waits up to a second. This tab shows the post as read at once.
-   * If an earlier page was unread, the first row keeps `followsGap` until that page is loaded, or the person sends a post.
+   *
+   * A post that is marked as read counts as having reached the user. So while `gap` is `unread`, load the older pages first.
    */
   markRead(shown?: readonly Row[]): Promise<void>;
   /** Adds 50 older rows, while `hasOlder` is set. */
@@ -64,7 +65,7 @@ export interface ConversationActions {
   scan(): AsyncIterableIterator<Row>;
   /**
    * Returns the certified posts as a file for `checkFile`. It is `Endpoint.export`, but asks the other members to confirm by default.
-   * The report is green only if all of them are online. The blocked member of a conversation of two is not asked.
+   * The report is grey instead of green if one of them is offline. The blocked member of a conversation of two is not asked.
    *
    * @throws the errors of `Endpoint.export`.
    */

@@ -30,6 +30,7 @@ const CERTIFYING_MS = 1_000;
 /** A delivery without its content. */
 export interface Unacknowledged extends Arrival {
   readonly id: string;
+  readonly sequence: number;
   readonly address: Address;
 }
 
@@ -85,6 +86,18 @@ export class Unread {
     if (isDue && !state.connection.isReadOnly && conversationCache === undefined)
       this.#writes.join(address, () => this.#acknowledgeSeen(address)).catch(log.onFailure("acknowledging posts"));
     return { deliveries, seen: new Set([...seen, ...seeing]) };
+  }
+
+  /** Returns the hash of the post directly above an unread one; `undefined` if it is the first, or was read since. */
+  async hashAbove(unread: Unacknowledged): Promise<string | undefined> {
+    const message = (await this.#reader.reread(unread))?.message;
+    if (message === undefined) return undefined;
+    const { address, author, postId } = message;
+    const { position } = await this.#endpoint.proof(address, postId, { author });
+    if (position === 0) return undefined;
+    const { entries, next } = await this.#endpoint.history(address, { after: position - 1, limit: 1 });
+    if (next !== undefined) this.#endpoint.releaseHistory(next);
+    return entries[0]?.hash;
   }
 
   acknowledge(address: Address, deliveries: readonly Unacknowledged[]): Promise<void> {
@@ -196,7 +209,7 @@ class InboxIndex {
   }
 
   /** Adds the next delivery. Returns `false` if others may lie before it, so that the inbox must be read. */
-  append(delivery: Unacknowledged & { readonly sequence: number }): boolean {
+  append(delivery: Unacknowledged): boolean {
     if (this.#removed !== undefined || delivery.sequence !== this.#cursor.position) return false;
     this.#add(delivery);
     this.#cursor.skip();
@@ -207,9 +220,9 @@ class InboxIndex {
   async read(): Promise<void> {
     const removed = (this.#removed = new Set());
     try {
-      for await (const { id, message } of this.#cursor.read({ inPages: true })) {
+      for await (const { id, sequence, message } of this.#cursor.read({ inPages: true })) {
         const { address, author, hash } = message;
-        if (!removed.has(id)) this.#add({ id, address, author, hash });
+        if (!removed.has(id)) this.#add({ id, sequence, address, author, hash });
       }
     } finally {
       this.#removed = undefined;

@@ -12,7 +12,7 @@ import { InvitationPreview } from "./invitation_preview.js";
 import { LiveValue } from "./live.js";
 import { RecollectionStore } from "./recollection_store.js";
 import { RegistrationCheck } from "./registration_check.js";
-import { sendPost } from "./send_post.js";
+import { type Recalled, sendPost } from "./send_post.js";
 import { Roster } from "./roster.js";
 import { addressesOf, isGroup } from "./rules/address.js";
 import { GracePeriod, shownAsAwaited } from "./rules/awaited.js";
@@ -20,7 +20,7 @@ import { gapOf } from "./rules/gap.js";
 import { LOADING } from "./rules/loading.js";
 import { checkMembership } from "./rules/membership.js";
 import { showsMoves, withMoves } from "./rules/moves.js";
-import type { Doubts } from "./rules/recollection.js";
+import type { Discrepancies } from "./rules/recollection.js";
 import { keyOf, parseKey, uncertifiedIn } from "./rules/rows.js";
 import type { ConversationMember, ConversationSnapshot, Row } from "./rules/types.js";
 import { marksFor } from "./rules/unread.js";
@@ -140,9 +140,9 @@ export class View implements ConversationView {
       address: this.address,
       roster: this.#roster,
       lastShown: this.#shown,
-      earlier: this.#loaded?.earlier,
-      findDoubts: () => this.#findDoubts(),
-      onAdmitted: (doubts: Doubts) => this.#onAdmitted(doubts),
+      earlier: this.#loaded?.earlier ?? [],
+      recall: () => this.#recall(),
+      onReported: (discrepancies: Discrepancies) => this.#onReported(discrepancies),
     };
     const post = await sendPost(sender, content, options);
     if (this.#loaded?.hasNewer) await this.#load("newest");
@@ -158,11 +158,6 @@ export class View implements ConversationView {
     const loaded = this.#loaded;
     const { see, acknowledge } = marksFor(read, loaded);
     const { unread } = this.#services;
-    const { buried } = loaded;
-    if (!loaded.hasNewer) this.#recollection.reach(read);
-    // First, because the acknowledgment deletes the only other trace of that post.
-    if (buried !== undefined && this.#recollection.current.hasBuried(loaded))
-      await this.#recollection.save((current) => current.bury(buried));
     const marking = Promise.all([
       unread.see(this.address, see),
       unread.acknowledge(this.address, acknowledge),
@@ -234,14 +229,17 @@ export class View implements ConversationView {
     if (this.#loaded?.source !== (await this.#services.sources.complete())) await this.#live.load();
   }
 
-  async #findDoubts(): Promise<Doubts | undefined> {
-    // She can answer early rows, which are compared with nothing.
+  /** Returns what the context of a new post needs besides the rows. */
+  async #recall(): Promise<Recalled> {
+    // The user can answer early rows, which have not been compared with the recollection.
     if (this.#loaded) await this.#replaceEarlyRows();
-    return this.#loaded && this.#recollection.current.doubtsAbout(this.#loaded);
+    const { rows, buried } = this.#loaded ?? { rows: [] };
+    const discrepancies = this.#recollection.current.discrepanciesWith(rows);
+    return { ...discrepancies, lastRead: buried && (await this.#services.unread.hashAbove(buried)) };
   }
 
-  async #onAdmitted(doubts: Doubts): Promise<void> {
-    await this.#recollection.trySave((current) => current.answer(doubts));
+  async #onReported(discrepancies: Discrepancies): Promise<void> {
+    await this.#recollection.trySave((current) => current.answer(discrepancies));
     // Expected: the error that the snapshot has now.
     await this.#live.load().catch(() => undefined);
   }
@@ -309,11 +307,10 @@ export class View implements ConversationView {
     if (!this.isWatched) this.#loader.take("unknown");
     // This fills a cache, so that the first rows do not wait for one read after the other.
     // Expected: the error that `show` gets too.
-    source.notesOn(address).catch(() => undefined);
+    source.recollectionOf(address).catch(() => undefined);
     const loaded = await this.#loader.read(source, move);
     checkMembership(this.#written, loaded.members, endpoint);
     await this.#recollection.show(loaded);
-    if (move !== "stay" && !loaded.hasNewer) this.#recollection.reach(new Set(loaded.rows.map(({ hash }) => hash)));
     if (!this.isWatched || source !== this.#loaded?.source) this.#grace.reset();
     this.#loaded = loaded;
     const { rows, hasOlder, hasNewer, unread, members, isEnded } = loaded;
@@ -333,8 +330,7 @@ export class View implements ConversationView {
             this.#roster.nextLookupInMs(members, awaited, loaded.total),
           ),
     );
-    const recollection = this.#recollection.current;
-    const belowGap = hasOlder && recollection.hasBuried(loaded) ? rows[0] : undefined;
+    const belowGap = loaded.buried && rows[0];
     return {
       isLoading: false,
       error: undefined,
@@ -350,8 +346,8 @@ export class View implements ConversationView {
         isWaiting: invitation.isWaiting,
         preview: preview.text,
       },
-      gap: gapOf(loaded, belowGap !== undefined),
-      changedRows: recollection.changed,
+      gap: gapOf(loaded),
+      changedRows: this.#recollection.current.changed,
       isFull: endpoint.state.quotas.some((event) => event.kind === "quota" && event.address === address),
       isBlocked: await people.isBlocked(address, blocked),
       isEnded,

@@ -1,40 +1,54 @@
 /**
- * A post that is written below a gap in the rows gets a mark, so a page must tell the person how to close the gap. This file finds the
- * posts that are *buried* in an older page, and names the cause of a gap. Does no I/O.
+ * A post that is written below a gap in the rows gets a note, so a page must tell the user how to close the gap. This
+ * file finds unread posts that are *buried* in an older page, and names the cause of a gap. Does no I/O.
  */
+import type { PostMark } from "../../rules/display/types.js";
 import type { MemberFacts } from "./membership.js";
 import type { ConversationSnapshot, Row } from "./types.js";
 import { type Arrival, heldOf } from "./unread.js";
 
-interface Loaded {
-  readonly rows: readonly Pick<Row, "followsGap">[];
+interface Loaded<Delivery extends Arrival = Arrival> {
+  readonly rows: readonly Pick<Row, "followsGap" | "mine" | "marks" | "entry">[];
   readonly entries: readonly Arrival[];
   readonly preview: readonly Arrival[];
   readonly hasOlder: boolean;
   readonly hasNewer: boolean;
   readonly members: readonly MemberFacts[];
   readonly unread: ReadonlySet<string>;
-  readonly allDeliveries: readonly Arrival[];
+  readonly allDeliveries: readonly Delivery[];
 }
 
-/** Returns the hash of the first post that is unread or from a `held` device, if it lies above the loaded `entries`. */
-export function buriedOf(loaded: Loaded, held = heldOf(loaded.members)): string | undefined {
-  const { entries, hasOlder, hasNewer, unread, allDeliveries } = loaded;
+/** Returns the first post that is unread or from a `held` device, if it lies above the loaded `entries`. */
+export function buriedOf<Delivery extends Arrival>(
+  loaded: Loaded<Delivery>,
+  held = heldOf(loaded.members),
+): Delivery | undefined {
+  const { rows, entries, hasOlder, hasNewer, unread, allDeliveries } = loaded;
   if (!hasOlder) return undefined;
-  const first = allDeliveries.find(({ author, hash }) => unread.has(hash) || held.includes(author))?.hash;
-  if (first === undefined || entries.findLast(({ hash }) => hash === first)) return undefined;
+  const first = allDeliveries.find(({ author, hash }) => unread.has(hash) || held.includes(author));
+  if (first === undefined || entries.findLast(({ hash }) => hash === first.hash)) return undefined;
+  if (hasAnswerToOlder(rows)) return undefined;
   if (!hasNewer) return first;
   // A delivery has no position, so only a later one among the entries shows that it is above them.
   const hashes = new Set(entries.map(({ hash }) => hash));
   return allDeliveries.some(({ hash }) => hashes.has(hash) && unread.has(hash)) ? first : undefined;
 }
 
-/** `hasBuried` says whether posts above the rows were never shown. */
-export function gapOf(loaded: Loaded, hasBuried: boolean): ConversationSnapshot["gap"] {
-  if (!hasBuried && !loaded.rows.some(({ followsGap }) => followsGap)) return undefined;
-  if (hasBuried && buriedOf(loaded, []) !== undefined) return "unread";
+/**
+ * Whether one of the user's own rows says that the posts above the rows had reached the user. That is the only sign in
+ * an app that never marks posts as read.
+ */
+function hasAnswerToOlder(rows: Loaded["rows"]): boolean {
+  const postsAbove = rows[0]?.entry?.position ?? Infinity;
+  const missesOlder = (mark: PostMark): boolean =>
+    mark.kind === "unchecked" || (mark.kind === "crossed" && mark.first !== undefined && mark.first <= postsAbove);
+  return rows.some(({ mine, marks }) => mine && !marks.some(missesOlder));
+}
+
+/** Returns the cause of the gap in the rows, if they have one. */
+export function gapOf(loaded: Loaded): ConversationSnapshot["gap"] {
+  if (buriedOf(loaded, []) !== undefined) return "unread";
+  if (buriedOf(loaded) === undefined && !loaded.rows.some(({ followsGap }) => followsGap)) return undefined;
   // Neither an older page nor time closes the gap that a new device's posts leave.
-  if (heldOf(loaded.members).length > 0) return "hidden";
-  if (hasBuried) return "buried";
-  return loaded.preview.length > 0 ? "loading" : "hidden";
+  return heldOf(loaded.members).length === 0 && loaded.preview.length > 0 ? "loading" : "hidden";
 }

@@ -10,7 +10,7 @@ import { scaled } from "../../../../tests/support/scale.mjs";
 /** In "b1'", the letter is the author, and the prime is another text under the id "b1". */
 const postOf = (hash) => ({ author: hash[0], postId: hash.replaceAll("'", ""), hash });
 const postsOf = (text = "") => text.split(" ").filter(Boolean).map(postOf);
-const reloaded = ({ notes }) => new Recollection(JSON.parse(JSON.stringify(notes)));
+const reloaded = ({ entries }) => new Recollection(JSON.parse(JSON.stringify(entries)));
 const many = (author, length) => Array.from({ length }, (_, at) => author + at).join(" ");
 
 /** A screen is "certified | pending | preview". */
@@ -51,7 +51,7 @@ for (const [change, screens] of Object.entries({
   "rows that go while another tab takes over": [SHOWN, "b0", "b0 | b1", "b0 b1 b2"],
   "a tab that is behind": ["b0 b1 | b2", "b0 | b1", "b0 b1 b2"],
 }))
-  test(`an honest change leaves no note: ${change}`, () => assert.deepEqual(visit(...screens).notes, []));
+  test(`an honest change leaves no entry: ${change}`, () => assert.deepEqual(visit(...screens).entries, []));
 
 test("her post names a post whose row has gone, unless its digest has that one", () => {
   assert.deepEqual(admissionAfter("b0 | | b8", "b0"), { meanwhile: "b8" });
@@ -62,7 +62,7 @@ test("her post names a post whose row has gone, unless its digest has that one",
 test("an answer forgets only what it has admitted", () => {
   const before = visit("| b1 c1 | d1", "b1' | c1").bury("a0");
   const doubts = doubtsOn("b1' | c1", before);
-  assert.deepEqual(before.answer(doubts).notes, visit("b1' | c1").notes);
+  assert.deepEqual(before.answer(doubts).entries, visit("b1' | c1").entries);
   assert.deepEqual(show(before, "b1' c1'").answer(doubts).changed, ["c c1"]);
 });
 
@@ -88,7 +88,7 @@ test("her own post hides no buried one if she wrote it without seeing the posts 
 
 test("a flood fits one stored value, and is not forgotten in silence", () => {
   const flooded = visit(`| ${many("b", 5_000)}`);
-  assert.deepEqual([flooded.notes.length, flooded.changed], [1, ["b b0"]]);
+  assert.deepEqual([flooded.entries.length, flooded.changed], [1, ["b b0"]]);
   assert.equal(visit(`| ${many("b", 99)}`, `| ${many("b", 99).replaceAll(" ", "' ")}`).changed.length, 32);
 });
 
@@ -97,7 +97,7 @@ test("a merge keeps what either tab has added, and drops what either has removed
   const answered = base.answer(doubtsOn("b1'", base));
   const grown = show(base, "b1' | c1");
   for (const merged of [answered.merge(base, grown), grown.merge(base, answered)])
-    assert.deepEqual(merged.notes, visit("b1' | c1").notes);
+    assert.deepEqual(merged.entries, visit("b1' | c1").entries);
 });
 
 test("posts that pass an absent author's seldom cost a write", () => {

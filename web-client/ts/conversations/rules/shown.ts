@@ -1,55 +1,48 @@
 /**
- * A new post must stand for every post that its author was shown, or another member could change one that is not certified yet. This file
- * turns her rows into the fields of a *context*, which `rules/display/order.ts` checks (decision 0090). Does no I/O.
+ * A new post must name every uncertified post that its author was shown, or another member could change one unnoticed.
+ * This file turns a view's rows into the fields of a *context*, which `rules/display/order.ts` checks (decision 0090).
+ * Does no I/O.
  */
-import type { PostContext } from "../../rules/content/read.js";
-import { announcedOf } from "../../rules/display/digest.js";
+import { LISTED_POSTS_MAX, type PostContext } from "../../rules/content/read.js";
 import { readingOf } from "../../rules/display/display.js";
 import type { AgentAddress, HistoryEntry } from "../../rules/types.js";
-import type { Doubts } from "./recollection.js";
+import type { Discrepancies } from "./recollection.js";
 import type { ShownPost } from "./rows.js";
 import type { Row } from "./types.js";
 
-/** `earlier` are the posts that the view has read above its rows. */
-export function contextOfShown(
-  shown: readonly Row[],
-  own: AgentAddress,
-  earlier: readonly HistoryEntry[] = [],
-): Pick<PostContext, "after" | "announced"> {
-  const settled = settledOf(shown);
-  const rest = shown.slice(settled.length).filter(({ author }) => author !== own);
-  return { after: afterOf(settled, own, earlier), ...(rest.length > 0 && { announced: announcedOf(rest) }) };
+/** What a view knows about the posts that the author of a new post was shown. */
+export interface Shown extends Discrepancies {
+  readonly own: AgentAddress;
+  /** The rows that had reached the author at the first keystroke. */
+  readonly reached: readonly Row[];
+  /** All rows at the moment of sending. */
+  readonly present: readonly Row[];
+  /** The posts that the view has read above its rows. */
+  readonly earlier: readonly HistoryEntry[];
+  /** The hash of the post above the first unread one, if that is in an older page. */
+  readonly lastRead: string | undefined;
 }
+
+/** Returns the fields of a new post's context that describe what its author was shown. */
+export function contextOf(shown: Shown): Omit<PostContext, "at" | "replyTo"> {
+  const { own, reached, present, absent, changed } = shown;
+  const after = afterOf(shown);
+  const announced = uncertifiedOf(reached, own);
+  // A certified post that arrived after the first keystroke stands above the new one, and so marks it. An uncertified
+  // one could vanish, and leave a "yes" unmarked below an older offer.
+  const listed = new Set([...announced, ...uncertifiedOf(present, own), ...absent]);
+  // The author may mean either version of a changed post. If one were listed, a liar could have that one certified.
+  if (changed.length > 0 || listed.size > LISTED_POSTS_MAX) return { after, otherPosts: true };
+  return { after, announced, meanwhile: [...listed].slice(announced.length) };
+}
+
+/** Returns the hashes of the other members' uncertified rows. */
+const uncertifiedOf = (rows: readonly Row[], own: AgentAddress): string[] =>
+  rows.filter(({ entry, author }) => entry === undefined && author !== own).map(({ hash }) => hash);
 
 /**
- * She may have read a post that came while she wrote. A certified one stands above hers, and so marks it. An announced one could vanish,
- * and leave her "yes" unmarked below an older offer. `present` are the rows at the moment of sending.
- */
-export function contextOfLater(
-  shown: readonly Row[],
-  present: readonly Row[],
-  own: AgentAddress,
-): Pick<PostContext, "meanwhile"> {
-  const named = new Set(shown.map(({ hash }) => hash));
-  const last = present.findLast(({ entry, author, hash }) => entry === undefined && author !== own && !named.has(hash));
-  return last === undefined ? {} : { meanwhile: last.hash };
-}
-
-/** What a post must admit, if its author may remember other posts than its `shown` rows. */
-export function contextOfDoubts(
-  shown: readonly Row[],
-  { changed, absent, hasBuried }: Doubts,
-): Pick<PostContext, "otherPosts" | "meanwhile"> | undefined {
-  // She may mean either version of a changed post. With the digest of one, its author could have that one certified.
-  if (changed.length > 0 || hasBuried) return { otherPosts: true };
-  const named = new Set(shown.map(({ hash }) => hash));
-  const meanwhile = absent.findLast((hash) => !named.has(hash));
-  return meanwhile === undefined ? undefined : { meanwhile };
-}
-
-/**
- * Whether the loaded posts of other members are all uncertified. A reader counts them from `after`, so an `after` that is too old would
- * make them look replaced.
+ * Whether the loaded posts of other members are all uncertified, so that the post to name as `after` is further up.
+ * With an `after` that is too old, the reply would get a note about posts that its author has seen.
  */
 export function lacksAnchor(loaded: readonly ShownPost[], own: AgentAddress): boolean {
   const first = loaded.find(({ author }) => author !== own);
@@ -69,7 +62,9 @@ function settledOf(shown: readonly Row[]): HistoryEntry[] {
 const continues = (entries: readonly HistoryEntry[], next: HistoryEntry): boolean =>
   entries.length === 0 || entries.at(-1)?.position === next.position - 1;
 
-function afterOf(settled: readonly HistoryEntry[], own: AgentAddress, earlier: readonly HistoryEntry[]): string | null {
+function afterOf({ own, reached, earlier, lastRead }: Shown): string | null {
+  if (reached[0]?.followsGap) return lastRead ?? null;
+  const settled = settledOf(reached);
   const entries = settled[0] && continues(earlier, settled[0]) ? [...earlier, ...settled] : settled;
   const theirs = entries.findLast(({ author }) => author !== own);
   if (theirs !== undefined) return theirs.hash;

@@ -59,8 +59,8 @@ export interface Row extends PostDisplay {
   readonly needsAuthor: boolean;
   readonly isUnread: boolean;
   /**
-   * Posts above this row are hidden, still on their way, or in an older page that was never shown. Show the gap: a post that is written below
-   * it gets a mark.
+   * Posts above this row are hidden, still on their way, or unread in an older page. Show the gap, because a post that is
+   * written below it gets a note.
    */
   readonly followsGap: boolean;
   readonly hash: string;
@@ -129,15 +129,14 @@ export interface ConversationSnapshot extends LoadState {
   readonly awaitedSince: number | undefined;
   readonly invitation: ConversationInvitation | undefined;
   /**
-   * Why a row has {@link Row.followsGap}; `undefined` if none has. Warn the person, because a post that she writes now gets a mark.
+   * Why a row has {@link Row.followsGap}; `undefined` if none has. Tell the user, because a post that is written now gets a note.
    * Of several causes, this is the first:
    *
    * - `unread`: an older page has unread posts. Call or offer {@link ConversationActions.loadOlder}.
    * - `hidden`: a device's posts wait for {@link ConversationActions.acceptDevice}.
-   * - `buried`: an older page was marked as read, and never shown. Offer `loadOlder`.
    * - `loading`: posts are still on their way, after an absence.
    */
-  readonly gap: "unread" | "hidden" | "buried" | "loading" | undefined;
+  readonly gap: "unread" | "hidden" | "loading" | undefined;
   /**
    * The keys of up to 32 rows that stand where a view on this device has shown other, uncertified posts. That may have been during an
    * earlier visit, and the rows may not be loaded. Unless it is empty, warn the person: her next post gets a mark. Sending that empties it.

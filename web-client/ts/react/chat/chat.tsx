@@ -120,7 +120,6 @@ function Conversation(props: ConversationProps): ReactNode {
   // A card and the message field send in the same way.
   const sender = { address, writing: writingOf(facts), getShown, send };
   const keepFocus = (): void => scroller?.focus();
-  // A buried post counts as shown once it is loaded, so a notice must not load a page out of her sight.
   const loadOlder = (): Promise<void> => view.loadOlder().then(() => scroller?.goTo(0));
   const beginAgain = useBeginAgain(view.members, props.onSelect);
   const titleId = useId();

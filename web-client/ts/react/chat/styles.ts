@@ -184,9 +184,6 @@ const POSTS = `
   border: 1px solid transparent; border-radius: calc(2.25 * var(--_radius)); border-start-start-radius: calc(0.6 * var(--_radius));
   background: color-mix(in srgb, var(--_text) 8%, var(--_background));
 }
-/* Points in the first and last lines of the bubble. The post counts as seen when both have been on the screen. */
-.conclave-post > .conclave-sentinel { grid-row: 2; place-self: end center; width: 1px; height: 1px; margin-bottom: 1.25rem; pointer-events: none; }
-.conclave-post > .conclave-sentinel[data-line="first"] { align-self: start; margin-block: 1.25rem 0; }
 /* Without the clipping, stacked combining marks would paint over the rest of the page. */
 .conclave-post-text, .conclave-quote > div { overflow: hidden; white-space: pre-wrap; }
 .conclave-block { content-visibility: auto; contain-intrinsic-size: auto 32rem auto 24rem; }

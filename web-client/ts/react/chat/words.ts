@@ -141,7 +141,7 @@ export interface ChatWords {
   readonly fileSizeLimit: (size: string) => string;
   /** For more files than one post takes. */
   readonly fileCountLimit: (count: number) => string;
-  /** For a text of more than about 31,000 bytes. */
+  /** For a text of more than about 29,000 bytes. */
   readonly tooLong: string;
   /** Stands before the reason why a post was not stored. */
   readonly notSent: string;
@@ -245,7 +245,7 @@ export interface ChatWords {
   readonly showNewest: string;
   /** Uncertified posts that the chat had shown were replaced or reordered. It stays until the person's next post. */
   readonly changedAbove: string;
-  /** Older pages have posts that she was never shown, and the chat does not load them by itself. */
+  /** Older pages have unread posts, and the chat does not load them by itself. */
   readonly buried: string;
   /** Warns that she has passed unread posts which were never on her screen. */
   readonly missed: string;
@@ -303,6 +303,10 @@ function markText(mark: PostMark, name: string | undefined): string {
     }
     case "overtaking":
       return `${isOwn ? "You sent this after" : `${name} may be answering`} ${post(mark.first, "a post")} below.`;
+    case "reordered": {
+      const order = mark.order.includes(undefined) ? "posts in another order" : `#${mark.order.join(" before #")}`;
+      return `${saw} ${order}.`;
+    }
     case "unchecked":
       return `This page cannot check which posts ${name ?? "you"} had seen.`;
     case "no-context":
@@ -389,7 +393,7 @@ export const CHAT_WORDS: ChatWords = {
   maybeSent: "This may have been sent. Look for it above before you send it again.",
   remove: "Remove",
   download: "Download",
-  picture: "Picture. The file may show more.",
+  picture: "Picture. It can look different at another size.",
   showPicture: "Show picture",
   pictureTooLarge: "This picture is too large to show here.",
   noPicture: "This file cannot be shown as a picture.",

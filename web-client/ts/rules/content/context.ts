@@ -28,20 +28,20 @@ const checkNames = /* @__PURE__ */ optionCheck<PostContext>({
  * await bob.send(message.address, withContext("Yes, I agree", { at, after: message.hash }));
  * ```
  *
- * @throws {@link ConclaveError} `content-invalid` if `at` is not a time, or `after` or `replyTo` is not a post's `hash`.
- * The code is `invalid-options` if `context` has any other name.
+ * @throws {@link ConclaveError} `content-invalid` if a field does not have the form that {@link PostContext} describes,
+ * or `invalid-options` if `context` has an unknown field.
  */
 export function withContext(content: string | Content, context: PostContext): Content {
   checkNames(context);
   const parts: Content = typeof content === "string" ? [{ type: "text", text: content }] : content;
   const earlier = readContext(parts);
-  const { at, after, announced, meanwhile, otherPosts, replyTo = earlier?.replyTo } = context;
+  const { at, after, announced = [], meanwhile = [], otherPosts, replyTo = earlier?.replyTo } = context;
   const value = {
     conclave: "context",
     at,
     after,
-    ...(announced !== undefined && { announced: { ...announced } }),
-    ...(meanwhile !== undefined && { meanwhile }),
+    ...(announced?.length !== 0 && { announced }),
+    ...(meanwhile?.length !== 0 && { meanwhile }),
     ...(otherPosts !== undefined && { otherPosts }),
     ...(replyTo !== undefined && { replyTo }),
   };
@@ -49,7 +49,7 @@ export function withContext(content: string | Content, context: PostContext): Co
   if (readContext([part]) === undefined)
     throw new ConclaveError(
       "content-invalid",
-      "a context needs `at` in milliseconds, and `after` as a post's `hash` or `null`",
+      "a context needs `at` in milliseconds and `after` as a post's `hash` or `null`, and lists at most 64 different hashes",
     );
   return [...(earlier === undefined ? parts : parts.slice(0, -1)), part];
 }

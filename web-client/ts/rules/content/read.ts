@@ -4,34 +4,45 @@
  *
  * A part counts only in its exact form and place. Otherwise a post could carry words that one reader shows and another leaves out.
  */
-import type { AgentAddress, Content, ContentPart, JsonValue } from "../types.js";
+import type { Content, ContentPart, JsonValue } from "../types.js";
 import { FILE_BYTES_MAX, type Form, hasForm, is32Bytes, isMediaType, isSha256, isTime, matching } from "./fields.js";
 import { isObject } from "./json.js";
 
-/** The others' posts that an author was shown below the one that she names as `after`. */
-export interface AnnouncedPosts {
-  /** How many posts of each member: at least one. */
-  readonly posts: Readonly<Record<AgentAddress, number>>;
-  /** The SHA-256 of their hashes, in hexadecimal. */
-  readonly digest: string;
-}
+/** The most hashes that `announced` and `meanwhile` hold together. */
+export const LISTED_POSTS_MAX = 64;
 
-/** What an author says about its own post. Nobody else vouches for it. */
+/**
+ * The last part of a post, in which its author signs which posts had reached them. Nobody else vouches for it.
+ *
+ * A post has *reached* a person once any part of it has been on their screen, or it was marked as read. For a program,
+ * every post up to the one that it answers counts.
+ *
+ * `announced` and `meanwhile` together hold at most 64 hashes, all different. A signed context omits an empty list.
+ */
 export interface PostContext {
   /** The date that the author gives the post, in milliseconds since the epoch. It can be false. */
   readonly at: number;
   /**
-   * The `hash` of the last **certified** post of another member that the author was shown; `null` if there was none. The posts before an
-   * uncertified one can still be replaced, so its hash would not protect her.
+   * The `hash` of the last **certified** post of another member that had reached the author, or `null` if there was
+   * none. It stands for every post above it. An uncertified post cannot, because those above it can still be replaced.
    *
-   * Take it when the person begins to type. Otherwise a post that arrives just before the Enter key counts as shown.
+   * Take it when the user starts typing. Otherwise a post that arrives just before the Enter key counts as reached.
    */
   readonly after: string | null;
-  /** Present if she was also shown uncertified posts. The `send` of a view writes it. */
-  readonly announced?: AnnouncedPosts;
-  /** The `hash` of an uncertified post of another member that came while she wrote, or whose row had gone. The `send` of a view writes it. */
-  readonly meanwhile?: string;
-  /** She was shown other posts than the fields above stand for: some had changed, or were never shown. The `send` of a view writes it. */
+  /**
+   * The hashes of the other members' uncertified posts that had reached the author, in the order in which they were
+   * shown. A view's `send` writes this.
+   */
+  readonly announced?: readonly string[];
+  /**
+   * The hashes of all other uncertified posts of other members that the view had shown, for example because they
+   * arrived while the author was typing. A view's `send` writes this.
+   */
+  readonly meanwhile?: readonly string[];
+  /**
+   * Replaces both lists if uncertified posts changed after they were shown, or if there are too many to list. A view's
+   * `send` writes this.
+   */
   readonly otherPosts?: true;
   /** The `hash` of the post that this one answers. */
   readonly replyTo?: string;
@@ -73,27 +84,13 @@ export interface ContentReading {
 
 const isHash = (value: unknown) => typeof value === "string" && /^pit_[\w-]{43}$/.test(value);
 
-const isAuthorsCount = ([author, count]: [string, unknown]): boolean =>
-  /^agent:[a-z0-9-]{3,32}$/.test(author) && Number.isSafeInteger(count) && Number(count) > 0;
+const isHashList = (value: unknown) => Array.isArray(value) && value.length > 0 && value.every(isHash);
 
-/** No conversation has more members. A list reads the context of every announced post, so a stranger must not make that slow. */
-const AUTHORS_MAX = 32;
-
-function isAuthorsCounts(value: unknown): boolean {
-  if (!isObject(value)) return false;
-  const { length } = Object.keys(value);
-  return length > 0 && length <= AUTHORS_MAX && Object.entries(value).every(isAuthorsCount);
-}
-
-const ANNOUNCED: Form = {
-  posts: isAuthorsCounts,
-  digest: isSha256,
-};
 const CONTEXT: Form = {
   at: isTime,
   after: (value) => value === null || isHash(value),
-  announced: (value) => value === undefined || (isObject(value) && hasForm(value, ANNOUNCED)),
-  meanwhile: (value) => value === undefined || isHash(value),
+  announced: (value) => value === undefined || isHashList(value),
+  meanwhile: (value) => value === undefined || isHashList(value),
   otherPosts: (value) => value === undefined || value === true,
   replyTo: (value) => value === undefined || isHash(value),
 };
@@ -115,7 +112,9 @@ function parse<Fields>(part: ContentPart | undefined, kind: string, form: Form):
 
 /** Returns the context in a post's last part, if that part is one. */
 export function readContext(content: Content): PostContext | undefined {
-  return parse<PostContext>(content.at(-1), "context", CONTEXT);
+  const context = parse<PostContext>(content.at(-1), "context", CONTEXT);
+  const listed = [...(context?.announced ?? []), ...(context?.meanwhile ?? [])];
+  return listed.length <= LISTED_POSTS_MAX && new Set(listed).size === listed.length ? context : undefined;
 }
 
 /** Returns the parts other than the context. */

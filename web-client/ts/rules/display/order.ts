@@ -1,111 +1,98 @@
 /**
- * The posts above a "yes" are not always those that it answered. This file compares them with the post's *context*, in which its author
- * says what she was shown (decision 0090). Does no I/O. Start at `orderMarks`.
+ * The posts above a "yes" are not always those that it answered. This file compares them with the post's *context*, in
+ * which its author signs which posts had reached them (decision 0090). Does no I/O. Start at `orderMarks`.
  *
  * The *anchor* is the index of the post that the context names as `after`, or -1 for the start of the transcript.
  */
-import type { AnnouncedPosts, PostContext } from "../content/read.js";
+import type { PostContext } from "../content/read.js";
 import type { AgentAddress } from "../types.js";
-import { commonPrefixLength } from "../util/common_prefix.js";
-import { announcedOf, countOf } from "./digest.js";
-import type { Transcript, TranscriptPost } from "./transcript.js";
+import type { Transcript } from "./transcript.js";
 import type { PostMark } from "./types.js";
 
-/** Without a limit, each post of a liar could make its reader hash the whole history. */
-const ANNOUNCED_POSTS_MAX = 1_024;
+/** Why a post that a context names was not found: it is absent, or may be in a part that is not loaded. */
+type NotFound = "missing" | "unchecked";
 
-/** Why the posts that an author was shown are not found. */
-type Mismatch = "other-posts" | "missing" | "unchecked";
-
-/** Returns no mark if the others' posts above a post are exactly those that its author was shown. */
+/** Returns no mark if the other members' posts above a post are exactly those that had reached its author, in order. */
 export function orderMarks(transcript: Transcript, index: number, context: PostContext | undefined): PostMark[] {
   if (context === undefined) return marksWithoutContext(transcript, index);
   if (context.otherPosts) return [{ kind: "other-posts" }];
-  // What the gap lacks may still come.
-  const failed = (kind: Mismatch): PostMark[] => [{ kind: transcript.isBelowGap(index) ? "unchecked" : kind }];
-  const anchor = anchorOf(transcript, index, context);
-  if (typeof anchor === "string") return failed(anchor);
-  const shown = context.announced ? findAnnounced(transcript, anchor, context.announced) : [];
-  if (typeof shown === "string") return failed(shown);
-  // She may or may not have read that post, so hers is marked wherever it stands.
-  const later = context.meanwhile === undefined ? [] : [transcript.indexOf(context.meanwhile) ?? anchor];
-  if (later.some((one) => one <= anchor)) return failed("missing");
-  return [...crossing(transcript, index, anchor, context), ...overtaking(transcript, index, [...shown, ...later])];
+  // Below a gap, the post may be among those that have not arrived yet.
+  const notFound = (kind: NotFound): PostMark[] => [{ kind: transcript.isBelowGap(index) ? "unchecked" : kind }];
+  const anchor = anchorOf(transcript, index, context.after);
+  if (typeof anchor === "string") return notFound(anchor);
+  const announced = indexesOf(transcript, context.announced);
+  const meanwhile = indexesOf(transcript, context.meanwhile);
+  if (announced === undefined || meanwhile === undefined)
+    return notFound(anchor < 0 && !transcript.hasStart ? "unchecked" : "missing");
+  return [
+    ...crossing(transcript, index, anchor, new Set(announced)),
+    ...overtaking(transcript, index, [...announced, ...meanwhile]),
+    ...reordering(transcript, [anchor, ...announced]),
+  ];
 }
 
-/** Returns the indexes of the posts above a post that its context names, the nearest first. */
+/** Returns the indexes of the posts above a post that its context says it follows, the nearest first. */
 export function followedBy(transcript: Transcript, index: number, context: PostContext): number[] {
-  const { announced, replyTo } = context;
-  const anchor = anchorOf(transcript, index, context);
-  const shown = typeof anchor === "number" && announced ? findAnnounced(transcript, anchor, announced) : [];
-  return [anchor, shown, replyTo && transcript.indexOf(replyTo)]
-    .flat()
-    .filter((one): one is number => typeof one === "number" && one >= 0 && one < index)
+  const { after, announced = [], replyTo } = context;
+  return [after, ...announced, replyTo]
+    .flatMap((hash) => (hash ? (transcript.indexOf(hash) ?? []) : []))
+    .filter((named) => named < index)
     .sort((one, other) => other - one);
 }
 
 /** Whether a mark can change with the posts below its own. */
 export const dependsOnLaterPosts = ({ kind }: PostMark): boolean =>
-  kind === "other-posts" || kind === "missing" || kind === "overtaking" || kind === "unchecked";
+  kind === "missing" || kind === "overtaking" || kind === "unchecked";
 
 const othersOf = (transcript: Transcript, index: number): AgentAddress[] =>
   transcript.authors.filter((author) => author !== transcript.at(index).author);
 
-function anchorOf(
-  transcript: Transcript,
-  index: number,
-  { after, announced, meanwhile }: PostContext,
-): number | Mismatch {
-  const named = after === null ? undefined : transcript.indexOf(after);
+function anchorOf(transcript: Transcript, index: number, after: string | null): number | NotFound {
+  if (after === null) return -1;
+  const named = transcript.indexOf(after);
   if (named !== undefined) return named < index ? named : "missing";
-  if (after !== null && (transcript.hasStart || transcript.isBelowGap(index))) return "missing";
-  if (transcript.hasStart) return -1;
-  if (announced !== undefined || meanwhile !== undefined) return "unchecked";
-  // The named post may be above the loaded ones, or nowhere. That matters once another member's post stands in its place.
+  if (transcript.hasStart || transcript.isBelowGap(index)) return "missing";
+  // The named post may be above the loaded ones, or nowhere. That only matters below a post of another member.
   const isBelowOthers = othersOf(transcript, index).some((author) => transcript.above(index, author) >= 0);
-  return after !== null && isBelowOthers ? "unchecked" : -1;
+  return isBelowOthers ? "unchecked" : -1;
 }
 
-/** Returns the indexes of the posts that a digest stands for. */
-function findAnnounced(transcript: Transcript, anchor: number, announced: AnnouncedPosts): number[] | Mismatch {
-  const total = countOf(announced);
-  if (total > ANNOUNCED_POSTS_MAX) return "unchecked";
-  const found = transcript.authors.flatMap((author) => transcript.below(anchor, author, announced.posts[author] ?? 0));
-  if (found.length < total) return "missing";
-  const posts = found.map((index) => transcript.at(index));
-  if (matches(announced, posts)) return found;
-  // This reader may have dropped a notice that the author got, so only certified posts show a replacement.
-  return posts.every(({ position }) => position !== undefined) ? "other-posts" : "missing";
+/** Returns the index of each hash, or `undefined` if the transcript lacks any of them. */
+function indexesOf(transcript: Transcript, hashes: readonly string[] = []): number[] | undefined {
+  const indexes = hashes.map((hash) => transcript.indexOf(hash));
+  return indexes.every((index) => index !== undefined) ? indexes : undefined;
 }
 
-/** A view asks again at each signature, and mostly about the same posts. */
-const compared = new WeakMap<AnnouncedPosts, { readonly hashes: readonly string[]; readonly isSame: boolean }>();
-
-function matches(announced: AnnouncedPosts, posts: readonly TranscriptPost[]): boolean {
-  const hashes = posts.map(({ hash }) => hash);
-  const last = compared.get(announced);
-  if (last !== undefined && commonPrefixLength(last.hashes, hashes) === hashes.length) return last.isSame;
-  const isSame = announcedOf(posts).digest === announced.digest;
-  compared.set(announced, { hashes, isSame });
-  return isSame;
-}
-
-/** Marks a post if others wrote more above it than its author had seen. */
-function crossing(transcript: Transcript, index: number, anchor: number, { announced }: PostContext): PostMark[] {
-  const unseen = othersOf(transcript, index).flatMap((author) => {
-    const seen = announced?.posts[author] ?? 0;
-    const first = transcript.below(anchor, author, seen + 1)[seen];
-    return first !== undefined && first < index ? [first, transcript.above(index, author)] : [];
+/**
+ * Marks a post if other members' posts stand between it and its anchor, and are not `announced`. The search goes by
+ * author, because a scan of that range would make a long monologue take quadratic time.
+ */
+function crossing(transcript: Transcript, index: number, anchor: number, announced: ReadonlySet<number>): PostMark[] {
+  const unreached = othersOf(transcript, index).flatMap((author) => {
+    let first = transcript.below(anchor, author);
+    while (announced.has(first)) first = transcript.below(first, author);
+    let last = transcript.above(index, author);
+    while (announced.has(last)) last = transcript.above(last, author);
+    return first < index ? [first, last] : [];
   });
-  if (unseen.length === 0) return [];
-  const [first, last] = [Math.min(...unseen), Math.max(...unseen)].map((one) => transcript.numberOf(one));
+  if (unreached.length === 0) return [];
+  const first = transcript.numberOf(Math.min(...unreached));
+  const last = transcript.numberOf(Math.max(...unreached));
   return [{ kind: "crossed", first, last }];
 }
 
-/** Marks a post that stands above one which its author had seen. */
-function overtaking(transcript: Transcript, index: number, shown: readonly number[]): PostMark[] {
-  const below = shown.filter((one) => one > index);
+/** Marks a post that stands above one of the posts that its context lists. */
+function overtaking(transcript: Transcript, index: number, listed: readonly number[]): PostMark[] {
+  const below = listed.filter((one) => one > index);
   return below.length === 0 ? [] : [{ kind: "overtaking", first: transcript.numberOf(Math.min(...below)) }];
+}
+
+/** Marks a post whose author was shown posts in another order. The mark names those that have changed places. */
+function reordering(transcript: Transcript, shown: readonly number[]): PostMark[] {
+  const sorted = shown.toSorted((one, other) => one - other);
+  const hasMoved = (one: number, place: number): boolean => one !== sorted[place];
+  const moved = shown.slice(shown.findIndex(hasMoved), shown.findLastIndex(hasMoved) + 1);
+  return moved.length === 0 ? [] : [{ kind: "reordered", order: moved.map((one) => transcript.numberOf(one)) }];
 }
 
 /** A post that is slipped in before a reply leaves two of its author's posts where the reader expects one. */

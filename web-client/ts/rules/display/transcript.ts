@@ -62,11 +62,10 @@ export class Transcript {
     return this.#byHash.get(hash);
   }
 
-  /** The indexes of an author's first posts below an index, at most `count`. */
-  below(index: number, author: AgentAddress, count: number): number[] {
+  /** The index of an author's first post below an index; `Infinity` if there is none. */
+  below(index: number, author: AgentAddress): number {
     const indexes = this.#byAuthor.get(author) ?? [];
-    const start = lowerBound(indexes, index + 1);
-    return indexes.slice(start, start + count);
+    return indexes[lowerBound(indexes, index + 1)] ?? Infinity;
   }
 
   /** The index of an author's last post above an index; -1 if there is none. */

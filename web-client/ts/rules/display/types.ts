@@ -4,21 +4,26 @@ import type { ShownPart } from "../content/text.js";
 import type { AgentAddress } from "../types.js";
 
 /**
- * A reason why a post could be misread. What an author was shown is only that author's word, so a mark blames no other member.
- * A post's number counts from 1, and is `undefined` until the post is certified.
+ * A reason why a post could be misread. Only its author says which posts had reached them, so a mark blames no other
+ * member. A post's number counts from 1, and is `undefined` until the post is certified.
+ *
+ * `crossed`, `overtaking`, `reordered` and `no-context` are *notes*, which honest conversations get every day. The
+ * other kinds are warnings. Any release may add kinds.
  */
 export type PostMark =
-  /** Its author was shown other posts than those above it. They were replaced or reordered, or she wrote below a gap. */
+  /** Uncertified posts changed after the author was shown them, or there were more than a context can list. */
   | { readonly kind: "other-posts" }
-  /** Its author was shown a post that is not here. So nothing proves that she was shown those above it. */
+  /** The author was shown a post that is not here, for example an offer that was then replaced or withdrawn. */
   | { readonly kind: "missing" }
-  /** Its author had not seen some of the others' posts above it. These are the numbers of the first and the last that are loaded. */
+  /** Some posts above had not reached the author. These are the numbers of the first and the last that are loaded. */
   | { readonly kind: "crossed"; readonly first: number | undefined; readonly last: number | undefined }
-  /** Its author had seen posts that stand below it, and may answer those. This is the number of the first. */
+  /** The author was shown posts that now stand below, and may be answering those. This is the number of the first. */
   | { readonly kind: "overtaking"; readonly first: number | undefined }
-  /** The posts that its author was shown could not be compared: some are not loaded, or they are more than 1,024. */
+  /** The author was shown the posts with these numbers in this order, which is not their order here. */
+  | { readonly kind: "reordered"; readonly order: readonly (number | undefined)[] }
+  /** The context names posts that are not loaded, so it could not be checked. A report never has this mark. */
   | { readonly kind: "unchecked" }
-  /** It does not say what its author was shown, and may answer the post with this number in place of the one above. */
+  /** The post has no context, and may answer the post with this number instead of the one above. */
   | { readonly kind: "no-context"; readonly meant: number | undefined }
   /** It replies to a post that is not above it. */
   | { readonly kind: "stray-reply" }

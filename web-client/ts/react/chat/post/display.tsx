@@ -17,6 +17,7 @@ const MARK_CLASSES: Record<PostMark["kind"], string> = {
   unchecked: "conclave-caution",
   overtaking: "conclave-hint",
   crossed: "conclave-hint",
+  reordered: "conclave-hint",
   "no-context": "conclave-hint",
 };
 
@@ -57,7 +58,7 @@ export function Display(props: DisplayProps): ReactNode {
   const marks = new Map(row.marks.map((mark) => [show.words.mark(mark, author), mark.kind]));
   return (
     <>
-      <div className="conclave-bubble">
+      <div className="conclave-bubble" data-hash={row.hash}>
         <Quote {...props} />
         {/* Until a post is certified, a dishonest author can still replace its files and cards. */}
         <Parts key={row.hash} hash={row.hash} parts={row.parts} show={show} />

@@ -11,7 +11,6 @@ import { labelOf } from "./post_label.js";
 import type { Presenter } from "../presenter.js";
 import type { OutcomeFacts } from "../rules/outcome.js";
 import { quorumOf, signersOf, timesOf } from "../rules/post.js";
-import { LINES } from "../rules/read_progress.js";
 import type { Scroller } from "../timeline/scroller.js";
 
 /** A larger group gets a count in place of circles. */
@@ -101,10 +100,6 @@ export const PostItem = /* @__PURE__ */ memo(function PostItem(props: PostProps)
     >
       <Avatar name={show.name(row.from)} />
       <div className="conclave-author">{row.mine ? words.you : <Names parties={[row.from]} show={show} />}</div>
-      {/* With this key, a replaced text is observed anew. */}
-      {LINES.map((line) => (
-        <span key={`${line} ${row.hash}`} className="conclave-sentinel" data-hash={row.hash} data-line={line} />
-      ))}
       <Display row={row} members={members} onGoTo={props.onGoTo} show={show} />
       {props.isChanged && <p className="conclave-alert">{words.changed}</p>}
       <details onToggle={({ currentTarget }) => setIsOpen(currentTarget.open)}>

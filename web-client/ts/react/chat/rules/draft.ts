@@ -7,8 +7,8 @@ import { CONTENT_BYTES_MAX } from "../../../rules/content/encode.js";
 import type { Content } from "../../../rules/types.js";
 import type { Row } from "../../../conversations/rules/types.js";
 
-/** The room that a post's context and framing take, if it counts announced posts of 31 members. */
-const CONTEXT_BYTES = 1_900;
+/** The room that a post's context and framing take, if the context lists 64 hashes. */
+const CONTEXT_BYTES = 3_500;
 
 /** A send can end before its reply has a row, if she has left the chat. Only the last few must be remembered. */
 const REPLIED_MAX = 16;

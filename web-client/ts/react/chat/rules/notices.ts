@@ -165,7 +165,7 @@ function markWarnings(facts: ChatFacts): Notice[] {
   if (writingOf(facts) !== "open") return [];
   const { changedRows, gap } = facts.view;
   if (changedRows.length > 0) return [{ kind: "changedAbove" }];
-  if (gap === "unread" || gap === "buried") return [{ kind: "buried" }];
+  if (gap === "unread") return [{ kind: "buried" }];
   const missed: Notice[] = facts.missed ? [{ kind: "missed", ...facts.missed }] : [];
   return gap === undefined ? missed : [{ kind: "belowGap" }, ...missed];
 }

@@ -1,19 +1,13 @@
 /**
- * A post says which rows its author has seen, and a jump to the end can pass a correction. So an unread row stays *unseen* until its own
- * first and last lines have been on the screen. This file keeps track of that, says what her post may name, and places the line "New".
- * Does no I/O.
+ * A post says which rows had reached its author, and a jump to the end can pass a correction. So an unread row stays
+ * *unseen* until some part of it has been on the screen. This file tracks that, decides which rows a new post may name,
+ * and places the line "New". Does no I/O.
  */
 import type { Row } from "../../../conversations/rules/types.js";
 
-/** A chat that stands at its end shows only the last lines of a tall post, and a liar would put the price into the first. */
-export const LINES = ["first", "last"] as const;
-export type Line = (typeof LINES)[number];
-type SeenLines = Readonly<Partial<Record<Line, true>>>;
-
-/** Whether a line of the post with this hash is on the screen. */
+/** Whether any part of the post with this hash is on the screen. */
 export interface Sighting {
   readonly hash: string;
-  readonly line: Line;
   readonly isOnScreen: boolean;
 }
 
@@ -26,12 +20,12 @@ type Phase = "away" | "returning" | "reading";
 
 /** How far a person has read one conversation. Each change returns a new value, and otherwise the same one. */
 export class ReadProgress {
-  /** Which lines of a post have ever been on the screen, by its hash. A new post has no entry until the browser has drawn it. */
-  readonly #wasOnScreen: ReadonlyMap<string, SeenLines>;
+  /** Whether a post has ever been on the screen, by its hash. A new post has no entry until the browser has drawn it. */
+  readonly #wasOnScreen: ReadonlyMap<string, boolean>;
   readonly #phase: Phase;
   readonly #firstNew: string | undefined;
 
-  constructor(wasOnScreen: ReadonlyMap<string, SeenLines> = new Map(), phase: Phase = "away", firstNew?: string) {
+  constructor(wasOnScreen: ReadonlyMap<string, boolean> = new Map(), phase: Phase = "away", firstNew?: string) {
     this.#wasOnScreen = wasOnScreen;
     this.#phase = phase;
     this.#firstNew = firstNew;
@@ -58,7 +52,7 @@ export class ReadProgress {
     return end === -1 ? candidates : candidates.slice(0, end);
   }
 
-  /** The unseen rows that begin above a seen line: she has jumped past them, or they were filled in above the screen. */
+  /** The unseen rows above a seen one: the user has jumped past them, or they were filled in above the screen. */
   missedOf(rows: readonly Row[]): Row[] {
     return this.#offScreenOf(rows.slice(0, this.#countReached(rows)));
   }
@@ -98,8 +92,7 @@ export class ReadProgress {
     if (sightings.length === 0) return this.isAway ? this.#inPhase("returning") : this;
     const hashes = new Set(rows.map(({ hash }) => hash));
     const wasOnScreen = new Map([...this.#wasOnScreen].filter(([hash]) => hashes.has(hash)));
-    for (const { hash, line, isOnScreen } of sightings)
-      wasOnScreen.set(hash, { ...wasOnScreen.get(hash), ...(isOnScreen && { [line]: true }) });
+    for (const { hash, isOnScreen } of sightings) wasOnScreen.set(hash, isOnScreen || wasOnScreen.get(hash) === true);
     return new ReadProgress(wasOnScreen, "reading", this.firstNewOf(rows));
   }
 
@@ -127,7 +120,7 @@ export class ReadProgress {
   }
 
   #hasSeen(hash: string): boolean {
-    return LINES.every((line) => this.#wasOnScreen.get(hash)?.[line]);
+    return this.#wasOnScreen.get(hash) === true;
   }
 
   /** Leaves out a row that is not drawn yet. Otherwise a warning would flash for each new post. */
@@ -136,6 +129,6 @@ export class ReadProgress {
   }
 
   #countReached(rows: readonly Row[]): number {
-    return rows.findLastIndex(({ isUnread, hash }) => !isUnread || this.#wasOnScreen.get(hash)?.last) + 1;
+    return rows.findLastIndex((row) => !this.#isUnseen(row)) + 1;
   }
 }

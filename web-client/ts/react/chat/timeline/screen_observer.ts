@@ -1,17 +1,17 @@
 /**
  * A page can scale a chat, clip it, hide it or scroll it away, so only the browser knows which posts are on the screen. This class asks an
- * `IntersectionObserver` about the *sentinels* in each post's first and last lines, and adds what that ignores: `visibility`, `opacity`
+ * `IntersectionObserver` about each post's bubble, and adds what that ignores: `visibility`, `opacity`
  * and a hidden tab.
  */
-import type { Line, Sighting } from "../rules/read_progress.js";
+import type { Sighting } from "../rules/read_progress.js";
 
-/** With a threshold of 0, an element that only touches an edge would count. */
-const THRESHOLD = 0.01;
+/** One pixel of the tallest post. With a threshold of 0, an element that only touches an edge would count. */
+const THRESHOLD = 0.000_01;
 /** No event says that a parent's `visibility` or `opacity` has changed. */
 const POLL_MS = 200;
 
 interface ScreenListener {
-  /** The chat is on the screen. Each observed line is reported once, and then whenever it comes or goes. */
+  /** The chat is on the screen. Each observed post is reported once, and then whenever it comes or goes. */
   readonly onShown: (sightings: readonly Sighting[]) => void;
   readonly onHidden: () => void;
 }
@@ -37,7 +37,7 @@ export class ScreenObserver {
   readonly #listener: ScreenListener;
   readonly #observer = new IntersectionObserver((entries) => this.#take(entries), { threshold: THRESHOLD });
   readonly #check = (): void => this.#take([]);
-  /** The hash of each observed sentinel's post. */
+  /** The hash of each observed bubble's post. */
   #hashes: ReadonlyMap<Element, string> = new Map();
   /** `outside` the window or a clipping parent; inside, but `invisible`; or `shown`. */
   #state: "outside" | "invisible" | "shown" = "outside";
@@ -54,12 +54,15 @@ export class ScreenObserver {
   /** Observes the drawn posts with these hashes, and no others. */
   observe(hashes: ReadonlySet<string>): void {
     const next = new Map<Element, string>();
-    for (const sentinel of hashes.size > 0 ? this.#frame.querySelectorAll<HTMLElement>(".conclave-sentinel") : []) {
-      const { hash = "" } = sentinel.dataset;
-      if (hashes.has(hash)) next.set(sentinel, hash);
+    for (const bubble of hashes.size > 0
+      ? this.#frame.querySelectorAll<HTMLElement>(".conclave-bubble[data-hash]")
+      : []) {
+      const { hash = "" } = bubble.dataset;
+      if (hashes.has(hash)) next.set(bubble, hash);
     }
-    for (const sentinel of this.#hashes.keys()) if (!next.has(sentinel)) this.#observer.unobserve(sentinel);
-    for (const sentinel of next.keys()) if (!this.#hashes.has(sentinel)) this.#observer.observe(sentinel);
+    // A bubble whose post was replaced has a new hash, and must be reported again.
+    for (const [bubble, hash] of this.#hashes) if (next.get(bubble) !== hash) this.#observer.unobserve(bubble);
+    for (const [bubble, hash] of next) if (this.#hashes.get(bubble) !== hash) this.#observer.observe(bubble);
     this.#hashes = next;
   }
 
@@ -83,15 +86,14 @@ export class ScreenObserver {
     if (this.#state !== "shown") return this.#listener.onHidden();
     // The entries of a hidden chat were dropped, and an observer repeats none by itself.
     if (before !== "shown")
-      for (const sentinel of this.#hashes.keys()) {
-        this.#observer.unobserve(sentinel);
-        this.#observer.observe(sentinel);
+      for (const bubble of this.#hashes.keys()) {
+        this.#observer.unobserve(bubble);
+        this.#observer.observe(bubble);
       }
     this.#listener.onShown(
       entries.flatMap((entry) => {
         const hash = this.#hashes.get(entry.target);
-        const line = entry.target.getAttribute("data-line") as Line;
-        return hash === undefined ? [] : { hash, line, isOnScreen: intersects(entry) };
+        return hash === undefined ? [] : { hash, isOnScreen: intersects(entry) };
       }),
     );
   }

@@ -68,7 +68,8 @@ function chat(endpoint) {
     showPassing(snapshot.error);
     seen.watch(snapshot.rows, element("posts").children, (rows) => {
       readOut("warning", warningOf(snapshot, seen.limit(snapshot.rows).length < snapshot.rows.length));
-      if (snapshot.unread > 0) talk.markRead(rows).catch(showPassing);
+      // `markRead` covers the older pages too, so it waits until their unread posts are loaded.
+      if (snapshot.unread > 0 && snapshot.gap !== "unread") talk.markRead(rows).catch(showPassing);
     });
   };
   talk.subscribe(update);

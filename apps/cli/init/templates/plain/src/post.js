@@ -8,11 +8,15 @@ const MARKS = {
   missing: "The sender reports having seen a post that is not here.",
   crossed: "The sender may not have seen every post above.",
   overtaking: "This may answer a post below.",
+  reordered: "The sender reports having seen posts in another order.",
   unchecked: "This page cannot check which posts the sender had seen.",
   "no-context": "This may answer an earlier post than the one above.",
   "stray-reply": "This answers a post that is not above it.",
   disguise: "This has characters or parts that could mislead. Read it with care.",
 };
+
+/** Honest conversations get these marks every day, so they are not highlighted. */
+const NOTES = ["crossed", "overtaking", "reordered", "no-context"];
 
 function make(tag, className, ...children) {
   const made = Object.assign(document.createElement(tag), { className });
@@ -61,7 +65,7 @@ export function postItem(row, isChanged, members = []) {
     row.followsGap && make("mark", "", "Some posts above this one are not shown."),
     row.quotation && quote(row.quotation),
     ...row.parts.map(part),
-    ...row.marks.map(({ kind }) => make("mark", kind, MARKS[kind])),
+    ...row.marks.map(({ kind }) => make(NOTES.includes(kind) ? "small" : "mark", kind, MARKS[kind] ?? kind)),
     isChanged && make("mark", "changed", "Another post stood here before. Read this one again."),
     row.isRetired && make("mark", "retired", "This came from a retired or suspended device."),
     make(
@@ -79,6 +83,6 @@ export function warningOf({ changedRows, gap, unregistered }, hasUnseen) {
   if (unregistered.length > 0) return `There is no ${unregistered[0]} yet. Check the name, or open its window first.`;
   if (changedRows.length > 0) return "Posts above have changed. Read them again. Your next post will be marked.";
   if (!gap) return hasUnseen ? "Scroll through the new posts before you write, or your post will be marked." : "";
-  const advice = gap === "unread" || gap === "buried" ? "Press “Show older posts” at the top" : "Wait for them";
+  const advice = gap === "unread" ? "Press “Show older posts” at the top" : "Wait for them";
   return `Some posts above are not shown. ${advice} before you write, or your post will be marked.`;
 }

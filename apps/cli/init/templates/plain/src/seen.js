@@ -1,4 +1,4 @@
-// A post says which rows its author has seen. She can jump past a row, so an unread one counts only when its end has been on the screen.
+// A post says which rows had reached its author. A user can jump past a row, so an unread one counts only once it has been on the screen.
 
 export class SeenRows {
   /** The hashes of the unread rows. */
@@ -11,15 +11,15 @@ export class SeenRows {
   watch(rows, items, onChange) {
     this.#unread = new Set(rows.filter(({ isUnread }) => isUnread).map(({ hash }) => hash));
     this.#observer?.disconnect();
-    const ends = new Map(rows.map((row, index) => [items[index].querySelector(".receipt"), row]));
+    const rowOf = new Map(rows.map((row, index) => [items[index], row]));
     this.#observer = new IntersectionObserver((entries) => {
-      const onScreen = entries.filter(({ isIntersecting }) => isIntersecting).map(({ target }) => ends.get(target));
+      const onScreen = entries.filter(({ isIntersecting }) => isIntersecting).map(({ target }) => rowOf.get(target));
       for (const { hash } of onScreen) this.#seen.add(hash);
       onChange(onScreen);
     });
     if (rows.length === 0) onChange([]);
     // Nobody reads a hidden tab.
-    if (!document.hidden) for (const end of ends.keys()) this.#observer.observe(end);
+    if (!document.hidden) for (const item of rowOf.keys()) this.#observer.observe(item);
   }
 
   /** Returns the rows before the first unseen one, because a post that names a row stands for all rows above it. */
