@@ -5,6 +5,7 @@
  * @module verify
  */
 export { checkExport, EXIT_BY_VERDICT } from "./evidence/check.js";
+export { type Severity, severityOf } from "./evidence/doubts.js";
 export { drawPicture } from "./evidence/draw_picture.js";
 export type { ReportedFile, SuppliedFile } from "./evidence/files.js";
 export type { Doubt, Finding } from "./evidence/finding.js";

@@ -4,7 +4,7 @@
  *
  * A record's hash covers all earlier records. So two files agree up to the last hash that they share.
  */
-import type { Finding, Report } from "@conclave/client/verify";
+import { type Finding, markHidden, type Member, type Report } from "@conclave/client/verify";
 
 /** How two files relate. The words call them "file 1" and "file 2", because strangers chose their names. */
 export interface Comparison {
@@ -12,9 +12,10 @@ export interface Comparison {
    * - `same`: both have the same messages.
    * - `longer`: one has all messages of the other, and more.
    * - `conflict`: they have different messages at one position of the same conversation.
+   * - `two-keys`: one name has different keys in the two files, so they may have different authors.
    * - `unrelated`: they are of different conversations, or one of them cannot be compared.
    */
-  readonly kind: "same" | "longer" | "conflict" | "unrelated";
+  readonly kind: "same" | "longer" | "conflict" | "two-keys" | "unrelated";
   readonly headline: string;
   readonly summary: string;
   /** For each file whose own report is not shown, its doubts, and the findings that can tell a thief's file from an honest one. */
@@ -52,6 +53,38 @@ function noteOn({ findings }: Report, index: number): string {
   return `File ${index + 1}: ${answers.join(" ")}`;
 }
 
+/** The name under which a report shows a member: a device goes by its user. */
+const nameOf = ({ agent, user }: Member): string => (user ?? agent).replace(/^\w+:/, "");
+
+/** Returns the members of both files whose name appears in the other file too, but never with their key. */
+function withOtherKeys(one: readonly Member[], other: readonly Member[]): Member[] {
+  const hasOtherKey = (member: Member, others: readonly Member[]): boolean => {
+    const namesakes = others.filter(
+      (namesake) => nameOf(namesake) === nameOf(member) || namesake.agent === member.agent,
+    );
+    return namesakes.length > 0 && namesakes.every(({ publicKey }) => publicKey.x !== member.publicKey.x);
+  };
+  return [...one.filter((member) => hasOtherKey(member, other)), ...other.filter((member) => hasOtherKey(member, one))];
+}
+
+/** A server's operator can issue any name again, and then forge a whole conversation that is valid by itself. */
+function twoKeys(members: readonly Member[], second: Report): Comparison {
+  const names = [...new Set(members.map(nameOf))].sort().map((name) => markHidden(name));
+  const who = new Intl.ListFormat("en-GB").format(names);
+  const cause = members.every(({ user }) => user !== undefined)
+    ? "That is normal for someone with two devices, but anybody with their login, or the server's operator, can add one."
+    : "The server should issue a name only once, so one of the files may be forged.";
+  return {
+    kind: "two-keys",
+    headline: `${who} ${names.length === 1 ? "has" : "have"} different keys in the two files`,
+    summary: `${cause} Before you rely on either file, ask ${who} which is theirs. The report below is only about file 1.`,
+    // The summary says since when the server has known each key.
+    notes: [`File 2: ${second.summary}`],
+    shared: 0,
+    main: 0,
+  };
+}
+
 export function compare(first: Report, second: Report): Comparison {
   const one = first.result;
   const other = second.result;
@@ -63,10 +96,12 @@ export function compare(first: Report, second: Report): Comparison {
     return unrelated("The files cannot be compared", `The check of file 2 has failed. ${second.headline}.`);
   if (first.fingerprint !== second.fingerprint)
     return unrelated("The files come from different servers", "The same names can stand for other people there.");
+  const doubled = withOtherKeys(one.members, other.members);
+  if (doubled.length > 0) return twoKeys(doubled, second);
   if (one.conversationId !== other.conversationId)
     return unrelated(
       "The files are of different conversations",
-      "Neither says anything about the other. The same people have another conversation on each of their devices.",
+      "They have different members, so neither says anything about the other.",
     );
   if (!one.fromFirstPost || !other.fromFirstPost)
     return unrelated("The files cannot be compared", "An excerpt does not say where in the conversation it begins.");

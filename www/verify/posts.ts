@@ -9,7 +9,7 @@ const PAGE_POSTS = 50;
 const LEGEND =
   "“Signed” means that a member's software gave the message this place in the conversation. “Stored” means that it confirmed keeping a copy.";
 
-const RETIRED = "Its author was retired or suspended when the server dated this file.";
+const RETIRED = "Warning: Its author was retired or suspended when the server dated this file.";
 
 /** A section with only some of a file's posts: from the index `start`, and before `end`. */
 interface Range {
@@ -45,7 +45,7 @@ export function postsView({ messages, files, verdict }: Report, pictures: Pictur
     more.hidden = from + count >= posts.length;
     const left = posts.slice(from + count);
     const marked = left.filter(({ marks }) => marks.length > 0).length;
-    more.textContent = `Show more messages (${left.length} left${marked > 0 ? `, ${marked} with a warning` : ""})`;
+    more.textContent = `Show more messages (${left.length} left${marked > 0 ? `, ${marked} with a note or warning` : ""})`;
   };
   add(PAGE_POSTS);
   more.addEventListener("click", () => {
@@ -86,7 +86,11 @@ function postView(
   );
   return element(
     "li",
-    { "data-testid": "post", tabindex: "-1", class: (marks.length > 0 || isRetired) && "marked" },
+    {
+      "data-testid": "post",
+      tabindex: "-1",
+      class: (marks.some(({ isWarning }) => isWarning) || isRetired) && "marked",
+    },
     element("h3", {}, element("span", { class: "quiet" }, `${number}. `), author),
     repliesTo &&
       element(
@@ -96,16 +100,19 @@ function postView(
         element("blockquote", {}, element("p", { dir: "auto" }, repliesTo.text)),
       ),
     element("blockquote", {}, ...words),
-    ...files.flatMap((file) => [
+    // Any other file has a mark.
+    ...files
+      .filter(({ status }) => status === "matches")
+      .flatMap((file) => [
+        element("p", { class: "quiet", "data-file": file.status }, `File ${file.number}: ${file.text}`),
+        pictures.get(file),
+      ]),
+    ...marks.map(({ kind, isWarning, text }) =>
       element(
         "p",
-        { class: file.status === "matches" ? "quiet" : "warning", "data-file": file.status },
-        `File ${file.number}: ${file.text}`,
+        { class: isWarning ? "warning" : "noted", "data-testid": "mark", "data-kind": kind },
+        `${isWarning ? "Warning" : "Note"}: ${text}`,
       ),
-      pictures.get(file),
-    ]),
-    ...marks.map(({ kind, text }) =>
-      element("p", { class: "warning", "data-testid": "mark", "data-kind": kind }, text),
     ),
     isRetired ? element("p", { class: "warning", "data-testid": "retired", "data-kind": "retired" }, RETIRED) : null,
     element("p", { class: "signers quiet" }, [written, signers].filter(Boolean).join(" ")),

@@ -22,6 +22,7 @@ const TONES: Record<Comparison["kind"], string> = {
   same: "conditional",
   longer: "conditional",
   conflict: "bad",
+  "two-keys": "partial",
   unrelated: "partial",
 };
 
@@ -30,24 +31,28 @@ export function comparisonView(both: TwoExports, { kind, headline, summary, note
   return element(
     "section",
     {
-      class: `verdict ${TONES[kind]}`,
+      class: "outcome",
       tabindex: "-1",
       "aria-labelledby": "comparison",
       "data-testid": "comparison",
       "data-comparison": kind,
     },
     ...both.map(({ file }, index) => element("p", { class: "file-name" }, `File ${index + 1}: `, untrusted(file.name))),
-    element("h2", { id: "comparison" }, headline),
-    element("p", {}, summary),
-    ...notes.map((note) => element("p", { class: "note" }, note)),
-    isUnchecked ? element("p", { class: "note" }, UNCHECKED) : null,
+    element(
+      "div",
+      { class: `verdict ${TONES[kind]}` },
+      element("h2", { id: "comparison" }, headline),
+      element("p", {}, summary),
+      isUnchecked ? element("p", { class: "remark" }, UNCHECKED) : null,
+    ),
+    ...notes.map((note) => element("p", { class: "remark" }, note)),
   );
 }
 
 /** The messages that only one file has come first, because the reader is looking for them. */
 export function comparedPostsView(both: TwoExports, { kind, shared, main }: Comparison): HTMLElement[] {
   const { report, pictures } = both[main];
-  if (kind === "same" || kind === "unrelated") return postsView(report, pictures);
+  if (kind !== "longer" && kind !== "conflict") return postsView(report, pictures);
   return [
     ...both.flatMap((one, index) =>
       postsView(one.report, one.pictures, {

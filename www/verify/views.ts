@@ -1,16 +1,24 @@
 /** Lays out a report. Its sentences come from `checkExport`. */
-import { markHidden, type Report, timeText } from "@conclave/client/verify";
+import { type Finding, markHidden, type Report, type Severity, severityOf, timeText } from "@conclave/client/verify";
 import { byId, element } from "../shared/dom.js";
 
-const MARKS = { full: "✓", partial: "!", none: "?" };
+/** The classes of verdict.css, each with the sign that stands for its colour. */
+const SIGNS = { full: "✓", conditional: "✓", open: "?", note: "i", partial: "!", bad: "✕" };
+type Tone = keyof typeof SIGNS;
 
-const TONES: Record<Report["verdict"], string> = {
+const VERDICT_TONES: Record<Report["verdict"], Tone> = {
   verified: "full",
+  "open-ended": "open",
   partial: "partial",
-  intact: "none",
+  intact: "partial",
   "wrong-file": "bad",
   failed: "bad",
 };
+
+const SEVERITY_TONES: Record<Severity, Tone> = { warning: "partial", "open-end": "open", note: "note" };
+
+const toneOf = (finding: Finding): Tone =>
+  finding.support === "full" ? "full" : SEVERITY_TONES[severityOf(finding.doubts)];
 
 /** Shows a file's name, which a stranger chose. */
 export const untrusted = (text: string): HTMLElement => element("bdi", {}, markHidden(text));
@@ -19,7 +27,6 @@ export const untrusted = (text: string): HTMLElement => element("bdi", {}, markH
 export const isServerChecked = ({ findings }: Report): boolean =>
   findings.some(({ topic, support }) => topic === "server" && support === "full");
 
-const ADVICE = "Ask the sender for the original file, or ask another member to export the conversation.";
 const CONDITION = "These answers count only if the file comes from the right server.";
 
 /** A section that shows only its title until it is opened or printed. */
@@ -27,47 +34,48 @@ function folded(id: string, title: string, ...contents: (HTMLElement | null)[]):
   return element("details", { id }, element("summary", {}, element("h2", {}, title)), ...contents);
 }
 
+/** Draws the coloured box, which has at most three lines, and the explanation below it. */
 export function verdictView(file: File, report: Report): HTMLElement {
-  const { verdict, headline, summary, remarks, findings, result } = report;
-  const tone = report.needsKey ? "none" : TONES[verdict];
+  const { verdict, headline, advice, summary, remarks, findings } = report;
+  const tone = report.needsKey ? "partial" : VERDICT_TONES[verdict];
   const compare = element("button", { type: "button", class: "primary" }, "Compare the fingerprint");
   compare.addEventListener("click", () => {
     byId("key").focus({ preventScroll: true });
     byId("compare").scrollIntoView({ block: "center" });
   });
-  const isDamaged = result?.verified === false && !["older-format", "newer-format"].includes(result.problem);
-  // The headline names no message, and the findings come after the messages.
-  const warnings = findings
-    .filter(({ topic, support }) => support !== "full" && topic !== "server")
-    .map(({ question, answer }) => element("li", {}, `${question} `, element("strong", {}, `${answer}.`)));
+  // The box names no message, and the findings come after the messages. Its second line covers an open end.
+  const pointers = findings
+    .filter((finding) => finding.topic !== "server" && ["partial", "note"].includes(toneOf(finding)))
+    .map((finding) =>
+      element("li", { class: toneOf(finding) }, `${finding.question} `, element("strong", {}, `${finding.answer}.`)),
+    );
   return element(
     "section",
-    {
-      class: `verdict ${tone}`,
-      tabindex: "-1",
-      "aria-labelledby": "headline",
-      "aria-describedby": "summary",
-      "data-testid": "verdict",
-      "data-verdict": verdict,
-    },
+    { class: "outcome", tabindex: "-1", "aria-labelledby": "headline", "aria-describedby": "advice" },
     element("p", { class: "file-name" }, "File: ", untrusted(file.name)),
-    element("h2", { id: "headline" }, headline),
-    element("p", { id: "summary" }, summary),
-    warnings.length === 0 ? null : element("ul", { class: "warnings" }, ...warnings),
-    ...remarks.map((remark) => element("p", { class: "note" }, remark)),
-    isDamaged ? element("p", { class: "advice" }, ADVICE) : null,
+    element(
+      "div",
+      { class: `verdict ${tone}`, "data-testid": "verdict", "data-verdict": verdict },
+      element("h2", { id: "headline", "data-sign": SIGNS[tone] }, headline),
+      element("div", { id: "advice" }, ...advice.map((line) => element("p", {}, line))),
+    ),
     verdict === "intact" ? element("div", { class: "row screen" }, compare) : null,
+    pointers.length === 0 ? null : element("ul", { class: "warnings" }, ...pointers),
+    element("p", { id: "summary", class: "remark quiet" }, summary),
+    ...remarks.map((remark) => element("p", { class: "remark quiet" }, remark)),
   );
 }
 
 /** A forger with a server of their own can make an `intact` file. So nothing is green until the fingerprint matches. */
 export function findingsView({ findings }: Report): HTMLElement[] {
   const isConditional = findings.some(({ topic, support }) => topic === "server" && support !== "full");
-  const rows = findings.map(({ topic, support, question, answer, details }) =>
-    element(
+  const rows = findings.map((finding) => {
+    const { topic, support, question, answer, details } = finding;
+    const tone = isConditional && support === "full" ? "conditional" : toneOf(finding);
+    return element(
       "div",
-      { class: `finding ${isConditional && support === "full" ? "conditional" : support}`, "data-testid": topic },
-      element("span", { class: "mark", "aria-hidden": "true" }, MARKS[support]),
+      { class: `finding ${tone}`, "data-testid": topic },
+      element("span", { class: "mark", "aria-hidden": "true" }, SIGNS[tone]),
       element("h3", {}, question),
       element(
         "div",
@@ -75,8 +83,8 @@ export function findingsView({ findings }: Report): HTMLElement[] {
         element("p", { class: "answer" }, answer),
         ...details.map((detail) => element("p", { class: "quiet" }, detail)),
       ),
-    ),
-  );
+    );
+  });
   const condition = isConditional ? element("p", { class: "advice" }, CONDITION) : null;
   return rows.length === 0 ? [] : [folded("findings", "What was checked", condition, ...rows)];
 }

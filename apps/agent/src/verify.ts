@@ -20,14 +20,27 @@ async function openFile(file: string) {
  * @throws {@link AgentError} `not-verified` if the file is not valid.
  */
 function factsOf(file: string, report: Report) {
-  const { verdict, headline, summary, technical = "", fingerprint, remarks, findings, files, result } = report;
+  const {
+    verdict,
+    headline,
+    advice,
+    summary,
+    technical = "",
+    fingerprint,
+    remarks,
+    findings,
+    files,
+    messages,
+    result,
+  } = report;
   if (!result?.verified)
-    throw new AgentError("not-verified", `${file}: ${headline}. ${summary} ${technical}`.trimEnd());
+    throw new AgentError("not-verified", `${file}: ${headline}. ${summary} ${advice.join(" ")} ${technical}`.trimEnd());
   const { members, posts, head, complete, existedBefore, states } = result;
   return {
     verified: verdict === "verified",
     verdict,
     headline,
+    advice,
     summary,
     members: members.map(({ agent }) => agent),
     posts: posts.length,
@@ -37,6 +50,11 @@ function factsOf(file: string, report: Report) {
     states,
     fingerprint,
     remarks,
+    // A file's part also holds its secret key, which no model or log needs.
+    messages: messages.map((message) => ({
+      ...message,
+      parts: message.parts.map(({ kind, text }) => ({ kind, text })),
+    })),
     findings,
     ...(files.length > 0 && { files }),
   };

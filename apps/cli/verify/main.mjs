@@ -20,7 +20,7 @@ export const main = defineCommand(
       json: { type: "boolean", usage: "--json", help: "Print the report or the error as JSON" },
     },
     details:
-      "Exits with 0 if the report has no warning, 1 if a file is not valid or is the wrong one, 4 if no --key was given,\nand 5 if the report warns.",
+      "Exits with 0 if the file is genuine and complete, 6 if a member has not confirmed its end, 5 if the report warns,\n4 if no --key was given, and 1 if a file is not valid or is the wrong one.\nA note on a message does not change the exit status, so read the messages that matter to you.",
   },
   async (options, file, attached) => {
     // A fingerprint is never a file name: a forger could send a file of that name, with another key inside.

@@ -2,15 +2,16 @@
 // signed file cannot disagree. The witness's notes add the times, the texts that were only announced, and who is awaited.
 import { textBlocks } from "@conclave/client";
 import { withDisplay } from "@conclave/client/app";
+import { severityOf } from "@conclave/client/verify";
 import { timeText } from "./api.js";
 import { findingsOf, GAP_MS_MAX, uncertifiedOf } from "./findings.js";
 
-/** The file comes straight from our own witness, and nobody was asked to confirm its end. `Receipt` says who has not signed. */
-const NOT_IN_DOUBT = ["server", "completeness", "content"];
+/** The file comes straight from our own witness, so the server is not in doubt. `Receipt` covers its open end. */
+const warns = ({ topic, doubts = [] }) => topic !== "server" && severityOf(doubts) === "warning";
 
 const AWAITED = { proposal: "to finish an announced post", signatures: "to sign a post", votes: "to store a post" };
 
-const DISGUISE = { kind: "disguise", text: "Has characters or parts that could mislead. Other programs may have shown it differently." };
+const DISGUISE = { kind: "disguise", isWarning: true, text: "Has characters or parts that could mislead. Other programs may have shown it differently." };
 
 /** `report` is `undefined` while nothing is certified. `devices` are those of `users`, and only the current conversation has `now`. */
 export function Posts({ report, notes = [], awaited, devices, users, closedAt, now }) {
@@ -19,10 +20,9 @@ export function Posts({ report, notes = [], awaited, devices, users, closedAt, n
   const posts = report ? findingsOf(report.result, notes, devices, now) : [];
   const uncertified = uncertifiedOf(posts, notes);
   const replacing = new Set(uncertified.map(({ replacedBy }) => replacedBy));
-  const doubts = report?.findings.filter(({ topic, support }) => support !== "full" && !NOT_IN_DOUBT.includes(topic));
   return (
     <>
-      {doubts?.map(({ topic, question, answer }) => <mark key={topic}><b>{question}</b> {answer}.</mark>)}
+      {report?.findings.filter(warns).map(({ topic, question, answer }) => <mark key={topic}><b>{question}</b> {answer}.</mark>)}
       <ol>
         {report?.messages.map((message, index) => (
           <Card key={message.number} title={`${message.number}. ${userOf(posts[index].author)}`} post={posts[index]}>
@@ -71,7 +71,9 @@ function Message({ repliesTo, parts, marks, isRetired }) {
     <>
       {repliesTo && <blockquote><small>{repliesTo.title}</small><p dir="auto">{repliesTo.text}</p></blockquote>}
       {parts.map(({ kind, text }, index) => <Text key={index} kind={kind} text={text} />)}
-      {marks.map(({ kind, text }) => <mark key={text} data-kind={kind}>{text}</mark>)}
+      {marks.map(({ kind, isWarning, text }) =>
+        isWarning ? <mark key={text} data-kind={kind}>{text}</mark> : <p key={text} className="note" data-kind={kind}>Note: {text}</p>,
+      )}
       {isRetired && <mark data-kind="retired">Its device is retired or suspended now.</mark>}
     </>
   );

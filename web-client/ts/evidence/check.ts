@@ -19,6 +19,7 @@ export const EXIT_BY_VERDICT: Readonly<Record<Report["verdict"], number>> = {
   "wrong-file": 1,
   intact: 4,
   partial: 5,
+  "open-ended": 6,
 };
 
 const monotonic = (): number => performance.now();
@@ -57,8 +58,7 @@ export async function checkExport(file: Blob, options: CheckOptions = {}): Promi
       prepareDisplay(content);
     });
     const explanation = explainExport(result, expected !== undefined, repairs, matching);
-    const verdict =
-      matching === undefined ? "failed" : verdictOf(explanation.findings, matching, expected !== undefined);
+    const verdict = matching === undefined ? "failed" : verdictOf(explanation.findings);
     return { verdict, needsKey: false, fingerprint, result, ...explanation };
   } catch (error) {
     // An unusable key in the file is the file's fault, not the caller's.

@@ -1,23 +1,36 @@
 /**
- * A liar can add a harmless doubt to his file, such as one foreign letter, to draw the reader away from a grave one. So the report has one
- * ranking of all doubts, `DOUBT_TEXTS`. The headline, the findings and each shortened list of messages follow it.
+ * Decides how serious each doubt about a valid file is. A liar can add a harmless doubt, such as one foreign letter, to
+ * draw the reader away from a grave one. So the headline, the findings and each shortened list of messages follow one
+ * ranking, `RANKING`.
  */
 import type { Doubt, Finding } from "./finding.js";
 import { openEndText } from "./headline.js";
 import type { ReportedMessage } from "./messages.js";
 import type { VerifiedExport } from "./verify.js";
 
-/** **The gravest comes first.** Each text continues the headline after "but". */
-const DOUBT_TEXTS: Readonly<Record<Doubt, string | ((result: VerifiedExport) => string)>> = {
-  // The reader may have the wrong thing in her hands.
+/**
+ * What a doubt does to the verdict.
+ *
+ * - `warning`: the file is yellow at best.
+ * - `open-end`: the file is grey at best, because not every member has confirmed where it ends.
+ * - `note`: nothing. A note describes one message, and honest conversations have them every day.
+ */
+export type Severity = "warning" | "open-end" | "note";
+
+/** The doubts that are only notes, the gravest first. */
+const NOTES = ["overtaking", "crossed", "reordered", "no-context", "unchecked-file"] as const;
+type Note = (typeof NOTES)[number];
+
+/** All other doubts, **the gravest first.** Each text continues the headline after "but". */
+const DOUBT_TEXTS: Readonly<Record<Exclude<Doubt, Note>, string | ((result: VerifiedExport) => string)>> = {
+  // The reader may be looking at the wrong thing.
   "wrong-file": "a supplied file is the wrong one",
   "unchecked-server": "the server is not checked yet",
-  // Something may have been said that she cannot read here.
+  // Something may have been said that is not in the file.
   unsigned: "not every member signed to the end",
   "open-end": openEndText,
   "other-posts": "an author says that it was shown other messages or only some of these",
   missing: "a reply may follow a message that is not above it",
-  overtaking: "a reply may follow a message that is not above it",
   "stray-reply": "a reply may follow a message that is not above it",
   unchecked: "it is not clear what a reply follows",
   "unsent-file": "a message names a file that it did not send",
@@ -25,15 +38,22 @@ const DOUBT_TEXTS: Readonly<Record<Doubt, string | ((result: VerifiedExport) => 
   "inactive-signer": "a signer may have been retired or suspended before it signed",
   undated: "the file has no date",
   "unclear-member": "it is not clear who took part",
-  // She can judge the rest by reading with care.
-  crossed: "a message may have been written without seeing one above it",
-  "no-context": "some replies do not say what they answer",
+  // A careful reader can judge these.
   disguise: "the text may mislead",
   date: "some dates contradict each other",
-  "unchecked-file": "the attached files are not confirmed",
 };
 
-const RANKING = /* @__PURE__ */ Object.keys(DOUBT_TEXTS) as readonly Doubt[];
+const RANKING = /* @__PURE__ */ (Object.keys(DOUBT_TEXTS) as Doubt[]).concat(NOTES);
+
+export const isNote = (doubt: Doubt): doubt is Note => NOTES.some((note) => note === doubt);
+
+/** Returns the highest severity among some doubts, such as those of a finding. An empty list gives `note`. */
+export function severityOf(doubts: readonly Doubt[]): Severity {
+  if (doubts.every(isNote)) return "note";
+  return doubts.every((doubt) => isNote(doubt) || doubt === "open-end" || doubt === "unsigned")
+    ? "open-end"
+    : "warning";
+}
 
 /** A shortened list is filled up to this many messages. */
 const LISTED_MESSAGES = 10;
@@ -44,26 +64,26 @@ function gravestFirst<T>(items: readonly T[], doubtsIn: (item: T) => readonly Do
   return items.toSorted((one, other) => rankOf(one) - rankOf(other));
 }
 
-const doubtsOf = (finding: Finding): readonly Doubt[] => (finding.support === "full" ? [] : finding.doubts);
+export const doubtsOf = (finding: Finding): readonly Doubt[] => (finding.support === "full" ? [] : finding.doubts);
 
 export const rankFindings = (findings: readonly Finding[]): Finding[] => gravestFirst(findings, doubtsOf);
 
-/** The end of the headline. It names every doubt, because a liar can also add a grave one that looks innocent: he need only go offline. */
+/**
+ * Returns the end of the headline. It names every doubt other than the notes, because a liar can also add a grave one
+ * that looks innocent, simply by going offline.
+ */
 export function doubtsText(findings: readonly Finding[], result: VerifiedExport): string {
   const texts = gravestFirst(findings.flatMap(doubtsOf), (doubt) => [doubt])
-    .map((doubt) => DOUBT_TEXTS[doubt])
+    .flatMap((doubt) => (isNote(doubt) ? [] : DOUBT_TEXTS[doubt]))
     .map((text) => (typeof text === "string" ? text : text(result)));
   return texts.length === 0 ? "" : `, but ${[...new Set(texts)].join(", and ")}`;
 }
 
-/** The marked messages, each list with the gravest first. */
-export interface Shortlist {
-  readonly listed: readonly ReportedMessage[];
-  readonly omitted: readonly ReportedMessage[];
-}
-
-/** A liar can give his own posts any mark. So each author's first mark of each kind is listed, however many those are. */
-export function shortlist(messages: readonly ReportedMessage[]): Shortlist {
+/**
+ * Chooses the marked messages that a finding names, the gravest first. Liars can give their own posts any mark, so each
+ * author's first mark of each kind is chosen, however many those are.
+ */
+export function shortlist(messages: readonly ReportedMessage[]): { listed: ReportedMessage[]; omitted: number } {
   const marked = messages.filter(({ marks }) => marks.length > 0);
   const ranked = gravestFirst(marked, ({ marks }) => marks.map(({ kind }) => kind));
   const firsts = new Map<string, ReportedMessage>();
@@ -76,12 +96,5 @@ export function shortlist(messages: readonly ReportedMessage[]): Shortlist {
   }
   const chosen = new Set(firsts.values());
   for (const message of ranked) if (chosen.size < LISTED_MESSAGES) chosen.add(message);
-  return {
-    listed: ranked.filter((message) => chosen.has(message)),
-    omitted: ranked.filter((message) => !chosen.has(message)),
-  };
+  return { listed: ranked.filter((message) => chosen.has(message)), omitted: ranked.length - chosen.size };
 }
-
-/** Formats "messages 2, 3". */
-export const numbersText = (messages: readonly ReportedMessage[]): string =>
-  `${messages.length === 1 ? "message" : "messages"} ${messages.map(({ number }) => number).join(", ")}`;

@@ -102,7 +102,7 @@ function* namedFiles(posts: readonly HistoryEntry[]): Generator<readonly [Report
   for (const [position, { content }] of posts.entries()) {
     for (const [index, part] of readFiles(content).entries()) {
       const { sha256 } = part;
-      const text = `It was not supplied. Its SHA-256 is ${sha256}.`;
+      const text = `It was not supplied, so it was not checked. Its SHA-256 is ${sha256}.`;
       yield [
         { message: position + 1, number: index + 1, sha256, status: "not-supplied", supplied: undefined, text },
         part,
@@ -142,7 +142,7 @@ export async function matchFiles(
   return { files, strays };
 }
 
-/** The report's section on files. It warns of each file that was not compared, so that a reader does not take it as verified. */
+/** The report's section on files. It names each file that was not compared, so that a reader does not take it as verified. */
 export function filesFinding({ files, strays }: FileMatching): Finding[] {
   if (files.length + strays.length === 0) return [];
   const having = (status: ReportedFile["status"]) => files.filter((file) => file.status === status);

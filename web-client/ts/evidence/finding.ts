@@ -1,18 +1,19 @@
 /** The report on an exported history is a list of findings. Several files write them, and `findings.ts` collects them. */
 import type { Mark } from "./messages.js";
 
-/** A reason why a valid file is not green: the kind of a message's mark, or one that concerns the whole file. */
+/**
+ * Something that a valid file leaves in doubt: the kind of a message's mark, or one that concerns the whole file.
+ * {@link severityOf} says what it does to the verdict. Any release may add kinds.
+ */
 export type Doubt =
   | Mark["kind"]
   | "wrong-file"
   | "unchecked-server"
   | "unsigned"
   | "open-end"
-  | "unsent-file"
   | "inactive-signer"
   | "undated"
-  | "unclear-member"
-  | "unchecked-file";
+  | "unclear-member";
 
 /** The answer to one question about a valid file. `support` says how well the file supports it. */
 export type Finding = {
@@ -23,7 +24,6 @@ export type Finding = {
     | "completeness"
     | "order"
     | "dates"
-    | "context"
     | "wording"
     | "files"
     | "time"

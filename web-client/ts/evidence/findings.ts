@@ -6,15 +6,15 @@
 import { timeText } from "../rules/content/text.js";
 import type { Completeness, VerifiedExport } from "./verify.js";
 import { devicesFinding } from "./devices.js";
-import { numbersText, rankFindings, type Shortlist, shortlist } from "./doubts.js";
+import { rankFindings, shortlist } from "./doubts.js";
 import { type FileMatching, filesFinding } from "./files.js";
 import type { Mark, ReportedMessage } from "./messages.js";
 import { lookalikes, namesText } from "./names.js";
-import { hasMore, misdatedOf, reachOf } from "./reach.js";
+import { confirmedAt, hasMore, misdatedOf, reachOf } from "./reach.js";
 import { statesFinding } from "./states.js";
 import type { Doubt, Finding } from "./finding.js";
 
-/** Returns the findings, the gravest first. Those about devices, states, order, dates, context, wording and files are left out if the file gives nothing to say. */
+/** Returns the findings, the gravest first. Those about devices, states, order, dates, wording and files are left out if the file gives nothing to say. */
 export function findingsOf(
   result: VerifiedExport,
   messages: readonly ReportedMessage[],
@@ -28,7 +28,6 @@ export function findingsOf(
     completeness(result),
     ...order(messages),
     ...dates(messages),
-    ...context(messages),
     ...wording(result, messages),
     ...filesFinding(matching),
     time(result),
@@ -91,8 +90,7 @@ function completeness(result: VerifiedExport): Finding {
       answer: "No, it is an excerpt",
       details: ["Earlier messages are left out, and later ones may be. Numbers count from the start of the excerpt."],
     };
-  const [exporter] = complete;
-  if (exporter === undefined) {
+  if (complete.length === 0) {
     const details = [
       "Nobody signed where this file ends. A bare history looks like this. So does a file from which somebody removed the header, the ending and the last messages.",
     ];
@@ -121,30 +119,26 @@ function completeness(result: VerifiedExport): Finding {
     return { ...asked, support: "none", doubts: ["open-end"], answer, details };
   }
   const isEveryone = current.length === members.length;
-  const [earliest = exporter.time] = current.map((word) => word.time).sort();
   const whose = isEveryone ? "all members" : `${namesText(current, members)} only`;
   const misfit = postdated.length + stale.length > 0 ? ", but the dates do not fit" : "";
-  const answer = `Complete up to message ${posts.length} as of ${timeText(earliest)}, by the word of ${whose}${misfit}`;
+  const answer = `Complete up to message ${posts.length} as of ${timeText(confirmedAt(result))}, by the word of ${whose}${misfit}`;
   if (isEveryone && misfit === "") return { ...asked, support: "full", answer, details };
   return { ...asked, support: "partial", doubts: ["open-end"], answer, details };
 }
-
-/** Formats "messages 2, 3 and 4 more". */
-const shortlistText = ({ listed, omitted }: Shortlist): string =>
-  numbersText(listed) + (omitted.length > 0 ? ` and ${omitted.length} more` : "");
 
 /** Names the messages that have marks on a topic, and repeats the gravest marks. */
 function marked(
   messages: readonly ReportedMessage[],
   topic: Mark["topic"],
 ): { which: string; details: string[]; doubts: Doubt[] } {
-  const found = shortlist(
+  const { listed, omitted } = shortlist(
     messages.map((message) => ({ ...message, marks: message.marks.filter((mark) => mark.topic === topic) })),
   );
+  const numbers = listed.map(({ number }) => number).join(", ");
   return {
-    which: shortlistText(found),
-    details: found.listed.flatMap(({ number, marks }) => marks.map(({ text }) => `Message ${number}: ${text}`)),
-    doubts: [...new Set(found.listed.flatMap(({ marks }) => marks.map(({ kind }) => kind)))],
+    which: `${listed.length === 1 ? "message" : "messages"} ${numbers}${omitted > 0 ? ` and ${omitted} more` : ""}`,
+    details: listed.flatMap(({ number, marks }) => marks.map(({ text }) => `Message ${number}: ${text}`)),
+    doubts: [...new Set(listed.flatMap(({ marks }) => marks.map(({ kind }) => kind)))],
   };
 }
 
@@ -153,7 +147,7 @@ function order(messages: readonly ReportedMessage[]): Finding[] {
   const { which, details, doubts } = marked(messages, "order");
   if (details.length > 0) {
     const why =
-      "Messages can cross by chance. A member can also slip one in before a reply, or replace one that the others have read but not yet signed.";
+      "Messages often cross by chance. A member can also slip one in before a reply, or replace one that the others have read but not yet signed.";
     return [{ ...asked, support: "partial", doubts, answer: `Not certain for ${which}`, details: [...details, why] }];
   }
   if (messages.length === 0 || messages.some(({ written }) => written === undefined)) return [];
@@ -168,29 +162,6 @@ function dates(messages: readonly ReportedMessage[]): Finding[] {
     "Each author chooses its own dates, and a clock can also be wrong by accident. The order of the messages does not rest on dates.";
   const asked = { topic: "dates", question: "Do the authors' dates fit together?" } as const;
   return [{ ...asked, support: "partial", doubts, answer: `No, see ${which}`, details: [...details, why] }];
-}
-
-/**
- * A post without a context can be taken for a reply to any earlier post of another member. No pattern tells an honest file from
- * one in which that post was slipped in, so neither has full support.
- */
-function context(messages: readonly ReportedMessage[]): Finding[] {
-  const firstReply = messages.findIndex(({ author }) => author !== messages[0]?.author);
-  const bare = firstReply < 0 ? [] : messages.slice(firstReply).filter(({ written }) => written === undefined);
-  if (bare.length === 0) return [];
-  const text =
-    "The author's app did not record what it had shown. Another member could have slipped a message in before a “yes”. Rely only on what such a message says in its own words.";
-  const mark: Mark = { kind: "no-context", topic: "order", text };
-  return [
-    {
-      topic: "context",
-      support: "none",
-      doubts: ["no-context"],
-      question: "Was each reply written after the messages above it?",
-      answer: `Not proven for ${shortlistText(shortlist(bare.map((message) => ({ ...message, marks: [mark] }))))}`,
-      details: [text],
-    },
-  ];
 }
 
 function wording({ members }: VerifiedExport, messages: readonly ReportedMessage[]): Finding[] {

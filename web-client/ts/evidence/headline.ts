@@ -1,8 +1,13 @@
-/** A reader may read only a report's first line. So that line begins with what the signatures prove, and names who signed. */
+/**
+ * Writes the lines of the coloured box, which may be all that a reader reads. The first says what the signatures prove
+ * and who signed, the second whether the file is complete, and the third what to read before relying on it.
+ */
 import type { VerifiedExport } from "./verify.js";
 import type { AgentAddress } from "../rules/types.js";
+import { timeText } from "../rules/content/text.js";
+import type { ReportedMessage } from "./messages.js";
 import { namesText } from "./names.js";
-import { hasMore, misdatedOf, reachOf } from "./reach.js";
+import { confirmedAt, hasMore, misdatedOf, reachOf, silentOf } from "./reach.js";
 
 /** More members than this are counted. The summary and the findings name them. */
 const NAMES_MAX = 4;
@@ -26,13 +31,11 @@ export function provenText(result: VerifiedExport, isKeyTrusted: boolean): strin
 
 /** Says what is missing for a proof that no message follows. It continues a sentence after "but". */
 export function openEndText(result: VerifiedExport): string {
-  const { complete, members, posts, fromFirstPost } = result;
+  const { complete, fromFirstPost } = result;
   if (!fromFirstPost) return "the file is only an excerpt";
   if (complete.length === 0) return "nobody has confirmed that none follows";
   const waiting = complete.filter(hasMore);
-  const silent = members.filter(
-    ({ agent }) => !complete.some((word) => word.agent === agent && word.posts === posts.length),
-  );
+  const silent = silentOf(result);
   const { postdated, stale } = misdatedOf(result);
   const reasons = [
     silent.length > 0 &&
@@ -41,4 +44,23 @@ export function openEndText(result: VerifiedExport): string {
     postdated.length + stale.length > 0 && "the confirmations that none follows do not fit the file's date",
   ];
   return reasons.filter(Boolean).join(", and ");
+}
+
+/** Says since when a file is known to be complete, or else how to find out what it lacks. */
+export function completenessText(result: VerifiedExport): string {
+  if (!result.fromFirstPost) return "Earlier and later messages may be missing. Ask for the whole export.";
+  if (openEndText(result) === "") return `Complete as of ${timeText(confirmedAt(result))}.`;
+  const silent = silentOf(result);
+  const request = silent.length > 0 ? `Ask ${whoText(silent, result)} for their export.` : "Ask for a newer export.";
+  // The others could have replaced what a member wrote after the last post that it signed.
+  const isUnsigned = silent.some(({ agent }) => reachOf(agent, result) < result.posts.length);
+  return `${isUnsigned ? "Some" : "Later"} messages may be missing. ${request}`;
+}
+
+/** Points to the warnings or else to the notes, if a file has any. */
+export function cautionText(messages: readonly ReportedMessage[], hasWarning: boolean): string | undefined {
+  if (hasWarning) return "Do not rely on this file until you have read the warnings below.";
+  const noted = messages.filter(({ marks }) => marks.length > 0);
+  if (noted.length > 1) return `Read the notes on ${noted.length} messages before you rely on them.`;
+  return noted[0] && `Read the note on message ${noted[0].number} before you rely on it.`;
 }

@@ -1,9 +1,9 @@
 /**
- * This file puts the posts of an exported history into the words of its report. `displayOf` decides what each shows, with a warning, or
- * *mark*, for each way in which it could be misread. Start at `reportMessages`.
+ * This file puts the posts of an exported history into the words of its report. `displayOf` decides what each shows, with a
+ * *mark* for each way in which it could be misread. Start at `reportMessages`.
  *
- * What an author was shown is only her own claim. So a mark never blames one member on another's word, and never says as a fact that an
- * author saw a post.
+ * What an author was shown is only that author's claim. So a mark never blames one member on another's word, and never
+ * states as a fact that an author saw a post.
  */
 import { type ShownPart, timeText } from "../rules/content/text.js";
 import { type AuthorState, displayOf, readingOf } from "../rules/display/display.js";
@@ -14,14 +14,25 @@ import type { PostMark, Quotation } from "../rules/display/types.js";
 import type { AgentAddress, HistoryEntry, Post } from "../rules/types.js";
 import type { ExportVerification } from "./verify.js";
 import { type DatedPost, dateMarks } from "./dates.js";
+import { isNote } from "./doubts.js";
+import type { ReportedFile } from "./files.js";
 import { namesText } from "./names.js";
 
 /** A reason why a message could be misread. */
 export interface Mark {
-  /** As in a row of a view. Only a report can find a contradicted `date`. */
-  readonly kind: PostMark["kind"] | "date";
-  /** The finding that it weakens. */
-  readonly topic: "order" | "dates" | "wording";
+  /**
+   * As in a row of a view, but a report gives `no-context` to every reply without a context. Any release may add kinds.
+   * Only a report has these:
+   *
+   * - `date`: the message's date contradicts another.
+   * - `unchecked-file`: an attached file was not compared with a supplied one.
+   * - `unsent-file`: the message names a supplied file, but the members could not have downloaded it.
+   */
+  readonly kind: PostMark["kind"] | "date" | "unchecked-file" | "unsent-file";
+  /** `false` for a *note*, which changes neither the verdict nor the exit status. Do not show a note as a warning. */
+  readonly isWarning: boolean;
+  /** The finding that it belongs to. */
+  readonly topic: "order" | "dates" | "wording" | "files";
   /** Whole sentences, which quote nothing from the post. */
   readonly text: string;
 }
@@ -39,6 +50,7 @@ export interface ReportedMessage {
   /** The earlier message that this one answers: a line that names it, and its words. */
   readonly repliesTo: { readonly title: string; readonly text: string } | undefined;
   readonly parts: readonly ShownPart[];
+  /** Its warnings and notes. A program that acts on a message must check them, even if the file is `verified`. */
   readonly marks: readonly Mark[];
   /** A sentence with the members that signed and stored it. */
   readonly signers: string;
@@ -70,15 +82,27 @@ function markText(mark: PostMark, author: string, number: number): string {
     }
     case "overtaking":
       return `Written after message ${mark.first}, which is not before it in this file. That is ${author}'s own word.`;
+    case "reordered":
+      return `${author}'s app showed the messages in the order ${mark.order.join(", ")}. That is ${author}'s own word.`;
     case "unchecked":
       return `This check cannot tell whether ${author} was shown the messages before it.`;
     case "no-context":
-      return `May have been written before message ${number - 1}, as a reply to message ${mark.meant}. It does not say which.`;
+      return mark.meant === undefined
+        ? `${author}'s app did not record which messages it had shown, so this may not answer those above it.`
+        : `May have been written before message ${number - 1}, as a reply to message ${mark.meant}. It does not say which.`;
     case "stray-reply":
       return "Answers a message which is not before it in this file.";
     case "disguise":
       return `Has ${DISGUISE_TEXTS[mark.disguise]}`;
   }
+}
+
+function markOf(kind: Mark["kind"], topic: Mark["topic"], text: string): Mark {
+  return { kind, isWarning: !isNote(kind), topic, text };
+}
+
+function fileMark({ number, status, text }: ReportedFile): Mark {
+  return markOf(status === "conflicts" ? "unsent-file" : "unchecked-file", "files", `File ${number}: ${text}`);
 }
 
 function quote({ number, text, isShortened }: Quotation, author: string): ReportedMessage["repliesTo"] {
@@ -92,7 +116,7 @@ function datedOf(post: HistoryEntry, transcript: Transcript): DatedPost {
 }
 
 /** Returns the verified posts of a file, with their marks. A file's positions count from 0, also in an excerpt. */
-export function reportMessages(result: ExportVerification): ReportedMessage[] {
+export function reportMessages(result: ExportVerification, files: readonly ReportedFile[] = []): ReportedMessage[] {
   const { posts, members } = result;
   const transcript = new Transcript().update(posts);
   const nameOf = (agent: AgentAddress): string => namesText([{ agent }], members);
@@ -105,19 +129,24 @@ export function reportMessages(result: ExportVerification): ReportedMessage[] {
     posts.map((post) => datedOf(post, transcript)),
     result,
   );
+  const fileMarks = new Map<number, Mark[]>();
+  for (const file of files.filter(({ status }) => status !== "matches"))
+    fileMarks.set(file.message, [...(fileMarks.get(file.message) ?? []), fileMark(file)]);
+  const firstReply = posts.findIndex(({ author }) => author !== posts[0]?.author);
   return posts.map((post, index) => {
     const { parts, at, quotation, isRetired, ...display } = displayOf(transcript, index, stateOf);
     const number = post.position + 1;
     const author = nameOf(post.author);
-    const marks = display.marks.map(
-      (mark): Mark => ({
-        kind: mark.kind,
-        topic: mark.kind === "disguise" ? "wording" : "order",
-        text: markText(mark, author, number),
-      }),
+    // A view marks only the pattern that a slipped-in post leaves. But no pattern proves that none was slipped in.
+    const lacksContext = firstReply >= 0 && index >= firstReply && at === undefined;
+    const found = [...display.marks];
+    if (lacksContext && found[0]?.kind !== "no-context") found.unshift({ kind: "no-context", meant: undefined });
+    const marks = found.map((mark) =>
+      markOf(mark.kind, mark.kind === "disguise" ? "wording" : "order", markText(mark, author, number)),
     );
     const date = dates.get(post.position);
-    if (date !== undefined) marks.push({ kind: "date", topic: "dates", text: date });
+    if (date !== undefined) marks.push(markOf("date", "dates", date));
+    marks.push(...(fileMarks.get(number) ?? []));
     return {
       number,
       author,

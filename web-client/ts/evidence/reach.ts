@@ -26,3 +26,11 @@ export function misdatedOf({ complete, existedBefore }: VerifiedExport): Record<
     stale: complete.filter((word) => fileMs - Date.parse(word.time) > TIME_GAP_MS_MAX),
   };
 }
+
+/** The members that have not confirmed that the conversation ends with the file's last post. */
+export const silentOf = ({ complete, members, posts }: VerifiedExport): VerifiedExport["members"] =>
+  members.filter(({ agent }) => !complete.some((word) => word.agent === agent && word.posts === posts.length));
+
+/** The earliest time at which a member confirmed the file's last post, in milliseconds; `Infinity` if none has. */
+export const confirmedAt = ({ complete, posts }: VerifiedExport): number =>
+  Math.min(...complete.filter((word) => word.posts === posts.length).map(({ time }) => Date.parse(time)));

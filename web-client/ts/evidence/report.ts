@@ -7,7 +7,8 @@ import { invalidOptions } from "../rules/errors.js";
 import type { Ed25519Jwk } from "../rules/types.js";
 import { isBlob } from "../rules/util/kinds.js";
 import { optionCheck } from "../rules/util/options.js";
-import type { FileMatching, SuppliedFile } from "./files.js";
+import { doubtsOf, type Severity, severityOf } from "./doubts.js";
+import type { SuppliedFile } from "./files.js";
 import type { Finding } from "./finding.js";
 import type { Explanation } from "./wording.js";
 
@@ -18,7 +19,7 @@ export interface CheckOptions extends Omit<VerifyOptions, "excerpt"> {
    * the key in the file is used, and the best verdict is `intact`. A file without a header needs the whole key.
    */
   readonly key?: Ed25519Jwk | string | undefined;
-  /** Files to compare with those that the posts name. The report warns of a named file that is not among them, and of the reverse. */
+  /** Files to compare with those that the posts name. A named file that is not among them gets a note, and the reverse gives `wrong-file`. */
   readonly files?: readonly SuppliedFile[] | undefined;
 }
 
@@ -40,13 +41,16 @@ export function checkReportOptions(options: CheckOptions): void {
 /** The result of {@link checkExport}. */
 export interface Report extends Explanation {
   /**
-   * - `verified`: the file fully supports every finding. Only this is shown in green.
-   * - `partial`: the signatures are valid, but at least one finding warns.
-   * - `intact`: the file is valid under its own key. Anybody can make such a file, with any names.
-   * - `wrong-file`: the file is valid, but one of the supplied `files` is not among those that it names. This is shown in red.
-   * - `failed`: the file is not valid, or could not be checked.
+   * The colour describes the file. Notes on single messages do not change it, so also check each message's `marks`.
+   *
+   * - `verified` (green): the file is genuine, and every member has confirmed that it is complete.
+   * - `open-ended` (grey): the file is genuine, but not every member has confirmed its end.
+   * - `partial` (yellow): the signatures are valid, but at least one finding warns.
+   * - `intact` (yellow): the file is valid under its own key. Anybody can make such a file, with any names.
+   * - `wrong-file` (red): the file is valid, but one of the supplied `files` is not among those that it names.
+   * - `failed` (red): the file is not valid, or could not be checked.
    */
-  readonly verdict: "verified" | "partial" | "intact" | "wrong-file" | "failed";
+  readonly verdict: "verified" | "open-ended" | "partial" | "intact" | "wrong-file" | "failed";
   /** Whether the check failed only because neither the file nor the caller supplied a whole key. */
   readonly needsKey: boolean;
   /** The fingerprint of the key that the file names, or else of the given key. */
@@ -55,13 +59,15 @@ export interface Report extends Explanation {
   readonly result: ExportVerification | undefined;
 }
 
-/** The verdict on a valid file. */
-export function verdictOf(
-  findings: readonly Finding[],
-  { strays }: FileMatching,
-  isKeyTrusted: boolean,
-): Report["verdict"] {
-  if (strays.length > 0) return "wrong-file";
-  if (!isKeyTrusted) return "intact";
-  return findings.every(({ support }) => support === "full") ? "verified" : "partial";
+const VERDICTS: Readonly<Record<Severity, Report["verdict"]>> = {
+  note: "verified",
+  "open-end": "open-ended",
+  warning: "partial",
+};
+
+/** Returns the verdict on a valid file. */
+export function verdictOf(findings: readonly Finding[]): Report["verdict"] {
+  const doubts = findings.flatMap(doubtsOf);
+  if (doubts.includes("wrong-file")) return "wrong-file";
+  return doubts.includes("unchecked-server") ? "intact" : VERDICTS[severityOf(doubts)];
 }

@@ -1,5 +1,4 @@
 /** Formats a report for a terminal, where only the layout can tell the report's own words from those that it quotes. */
-import { numbersText, shortlist } from "./doubts.js";
 import type { ReportedMessage } from "./messages.js";
 import type { Report } from "./report.js";
 
@@ -20,22 +19,28 @@ function messageText({
     `Message ${number}, from ${author}:`,
     ...parts.flatMap(({ text }) => framed(text)),
     ...(repliesTo === undefined ? [] : [`${repliesTo.title}:`, ...framed(repliesTo.text)]),
-    ...marks.map(({ text }) => text),
-    ...(isRetired ? ["Its author was retired or suspended when the server dated this file."] : []),
+    ...marks.map(({ isWarning, text }) => `${isWarning ? "Warning" : "Note"}: ${text}`),
+    ...(isRetired ? ["Warning: Its author was retired or suspended when the server dated this file."] : []),
     [written, signers].filter(Boolean).join(" "),
   ].join("\n  ");
 }
 
-/** Formats a report for a terminal. Of the posts, it has only about ten with a mark, the gravest first. Hidden characters are marked. */
+/**
+ * Formats a report for a terminal, with every message of a valid file and its notes. Hidden characters are marked.
+ *
+ * The verdict's lines come first. They are repeated at the end, because a long report scrolls them out of view.
+ */
 export function reportText(report: Report): string {
-  const { headline, summary, technical, remarks, findings, limits, fingerprint } = report;
-  const { listed, omitted } = shortlist(report.verdict === "failed" ? [] : report.messages);
+  const { verdict, headline, advice, summary, technical, remarks, findings, limits, fingerprint } = report;
+  const messages = verdict === "failed" ? [] : report.messages;
+  const box = [headline, ...advice].join("\n");
   return [
-    [headline, summary, ...remarks, technical].filter(Boolean).join("\n"),
-    ...listed.map(messageText),
-    ...(omitted.length === 0 ? [] : [`Also marked, and not shown here: ${numbersText(omitted)}.`]),
+    box,
+    [summary, ...remarks, technical].filter(Boolean).join("\n"),
+    ...messages.map(messageText),
     ...findings.map(({ question, answer, details }) => [`${question} ${answer}.`, ...details].join("\n  ")),
     ...(fingerprint === undefined ? [] : [`Server fingerprint: ${fingerprint}`]),
     ...(limits.length === 0 ? [] : [["Not proven:", ...limits].join("\n  - ")]),
+    ...(verdict === "failed" ? [] : [`Verdict: ${verdict}\n${box}`]),
   ].join("\n\n");
 }

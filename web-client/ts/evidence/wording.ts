@@ -2,21 +2,25 @@
  * The reader of a report knows nothing of Conclave. So this file puts the result of an export's verification into everyday English, in
  * which the Registry is "the server" and a post is a "message". Start at `explainExport`.
  */
-import type { ExportProblem, ExportVerification } from "./verify.js";
+import type { ExportProblem, ExportVerification, VerifiedExport } from "./verify.js";
 import { isTidied } from "../rules/display/display.js";
 import { identityText, scopeText } from "./devices.js";
-import { doubtsText } from "./doubts.js";
+import { doubtsOf, doubtsText, severityOf } from "./doubts.js";
 import { type FileMatching, type ReportedFile, withoutFiles } from "./files.js";
-import type { Finding } from "./finding.js";
+import type { Doubt, Finding } from "./finding.js";
 import { findingsOf } from "./findings.js";
-import { provenText } from "./headline.js";
+import { cautionText, completenessText, provenText } from "./headline.js";
 import { type ReportedMessage, reportMessages } from "./messages.js";
 import { namesText } from "./names.js";
 import type { Repair } from "./restore.js";
 
 /** A result in plain English. The wording may change between releases. */
 export interface Explanation {
+  /** What the file proves, or why it is not valid. Show it in the verdict's colour, together with `advice`. */
   readonly headline: string;
+  /** One or two lines that say whether the file is complete, and what to do or read before relying on it. */
+  readonly advice: readonly string[];
+  /** The explanation, to show below those lines. */
   readonly summary: string;
   /** The invalid line and the verifier's reason. It can quote the file, so keep it apart from the summary. */
   readonly technical?: string;
@@ -35,19 +39,28 @@ export interface Explanation {
 /** A verifier's reason can quote the file, so it is shortened to this many characters. */
 const REASON_LENGTH_MAX = 160;
 
-const PROBLEMS: Record<ExportProblem, readonly [headline: string, summary: string]> = {
+const REJECTION = "Do not rely on this file. Ask the sender for the original, or another member for their export.";
+
+/** The default advice is `REJECTION`. */
+const PROBLEMS: Record<ExportProblem, readonly [headline: string, summary: string, advice?: string]> = {
   malformed: [
     "This file cannot be read as a conversation",
     "It is another kind of file, or it was damaged. Wrapping its lines or adding text to it is enough to damage it.",
   ],
   "older-format": [
     "This file is too old for this checker",
-    "It is in a format that Conclave no longer reads, or was changed to look so. Ask for a new export.",
+    "It is in a format that Conclave no longer reads, or was changed to look so.",
+    "Ask for a new export.",
   ],
-  "newer-format": ["This file is too new for this checker", "Check it with a newer release of Conclave."],
+  "newer-format": [
+    "This file is too new for this checker",
+    "It is in a later format, or was changed to look so.",
+    "Check it with a newer release of Conclave.",
+  ],
   "other-registry": [
     "The server does not match",
-    "The names in this file were not issued with the expected server key. Check for a typing mistake. Otherwise the file comes from another server, or is forged.",
+    "The names in this file were not issued with the expected server key. The file comes from another server, or is forged.",
+    "Check the fingerprint for a typing mistake. If it is correct, do not rely on this file.",
   ],
   cut: [
     "This file is cut short",
@@ -84,9 +97,6 @@ const REPAIRS: Record<Repair, string> = {
   spaces: "spaces around lines",
 };
 
-const NO_CONTEXT =
-  "Some messages do not say what they follow. For those, the order does not show what their author had seen.";
-
 const TIDIED =
   "Soft hyphens and the like, as in pasted text, are not shown. They change no word for a reader, but a program may not have recognized such a word.";
 
@@ -99,29 +109,36 @@ function repairRemarks(repairs: Iterable<Repair>): string[] {
 const trustText = (isKeyTrusted: boolean): string =>
   isKeyTrusted
     ? "The file comes from the server that you expected."
-    : "Compare the fingerprint, a short code that identifies the server. Until then, anybody could have made this file.";
+    : "The fingerprint is a short code that identifies the server.";
+
+function adviceOf(result: VerifiedExport, messages: readonly ReportedMessage[], doubts: readonly Doubt[]): string[] {
+  if (doubts.includes("wrong-file")) return ["Do not rely on the supplied file. Ask the sender for the original."];
+  if (doubts.includes("unchecked-server"))
+    return ["Compare the server's fingerprint. Until then, anybody could have made this file."];
+  const caution = cautionText(messages, severityOf(doubts) === "warning");
+  return [completenessText(result), ...(caution === undefined ? [] : [caution])];
+}
 
 function technicalText(line: number, reason: string): string {
   return `Line ${line}: ${reason.slice(0, REASON_LENGTH_MAX).replace(/[^ -~]/g, "?")}`;
 }
 
-/** Explains why a file is not valid. `advice` is appended to the summary. */
-export function explainProblem(problem: ExportProblem, advice = ""): Explanation {
-  const [headline, summary] = PROBLEMS[problem];
-  return { headline, summary: summary + advice, remarks: [], messages: [], files: [], findings: [], limits: [] };
+/** The parts of an explanation that only a checked file has. */
+const UNCHECKED = { remarks: [], messages: [], files: [], findings: [], limits: [] };
+
+/** Explains why a file is not valid. */
+export function explainProblem(problem: ExportProblem): Explanation {
+  const [headline, summary, advice = REJECTION] = PROBLEMS[problem];
+  return { headline, advice: [advice], summary, ...UNCHECKED };
 }
 
 export function explainMissingKey(): Explanation {
-  const summary =
-    "It does not name its server: it is a bare history or an excerpt, or its first line was removed. Ask for a new export, or get the server's whole key from a member that you trust. A fingerprint is not enough.";
   return {
     headline: "This file cannot be checked without a key",
-    summary,
-    remarks: [],
-    messages: [],
-    files: [],
-    findings: [],
-    limits: [],
+    advice: ["Ask for a new export, or get the server's whole key from a member that you trust."],
+    summary:
+      "It does not name its server: it is a bare history or an excerpt, or its first line was removed. A fingerprint is not enough.",
+    ...UNCHECKED,
   };
 }
 
@@ -131,33 +148,20 @@ export function explainExport(
   repairs: Iterable<Repair> = [],
   matching: FileMatching = withoutFiles(result.posts),
 ): Explanation {
-  const messages = reportMessages(result);
+  const messages = reportMessages(result, matching.files);
   const remarks = repairRemarks(repairs);
   if (!result.verified) {
     const technical = technicalText(result.line, result.reason);
-    return { ...explainProblem(result.problem, " Do not rely on this file."), technical, remarks, messages };
+    return { ...explainProblem(result.problem), technical, remarks, messages };
   }
   const { posts, members } = result;
   const findings = findingsOf(result, messages, matching, isKeyTrusted);
   const contents = `The file has ${posts.length} ${posts.length === 1 ? "message" : "messages"} between ${namesText(members, members)}.`;
-  // An old file is as valid as a new one, so its date belongs beside the verdict.
-  const end = findings.find(({ topic, support }) => topic === "completeness" && support === "full");
   return {
     headline: provenText(result, isKeyTrusted) + doubtsText(findings, result),
-    summary: [
-      identityText(members),
-      contents,
-      scopeText(members),
-      isKeyTrusted && end && `${end.answer}.`,
-      trustText(isKeyTrusted),
-    ]
-      .filter(Boolean)
-      .join(" "),
-    remarks: [
-      ...(messages.some(({ written }) => written === undefined) ? [NO_CONTEXT] : []),
-      ...(posts.some(({ content }) => isTidied(content)) ? [TIDIED] : []),
-      ...remarks,
-    ],
+    advice: adviceOf(result, messages, findings.flatMap(doubtsOf)),
+    summary: [identityText(members), contents, scopeText(members), trustText(isKeyTrusted)].filter(Boolean).join(" "),
+    remarks: [...(posts.some(({ content }) => isTidied(content)) ? [TIDIED] : []), ...remarks],
     messages,
     files: matching.files,
     findings,

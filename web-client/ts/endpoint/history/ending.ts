@@ -26,7 +26,7 @@ export interface ExportOptions {
   /**
    * Asks all other members, or these, to sign where their history ends. Their endpoints answer if they are online.
    *
-   * All members can see that you have asked. A report is green only if all of them have confirmed.
+   * All members can see that you have asked. A report is green only if all of them have confirmed, and grey otherwise.
    */
   readonly confirm?: boolean | readonly AgentAddress[];
   /** Asks the Registry to sign the file's hash with its clock, and with the state of each member. The default is `true`. */
