@@ -61,7 +61,6 @@ test("a view lets the page run between slow posts", async (t) => {
 
 const hashOf = (number) => `pit_${String(number).padStart(43, "0")}`;
 const context = (fields) => ({ type: "data", value: { conclave: "context", at: 1, after: null, ...fields } });
-const digestOf = (posts) => context({ announced: { posts, digest: "0".repeat(64) } });
 
 test("a view lets the page run between the quotations of posts above its rows", async (t) => {
   let turn = 0;
@@ -87,12 +86,12 @@ test("a view lets the page run between the quotations of posts above its rows", 
   assert.deepEqual([rows[0].quotation.text, new Set(lastReadIn).size], ["slow", 5]);
 });
 
-test("a line costs the same however many authors a stranger's contexts name", async () => {
+test("a line costs the same however many posts a stranger's contexts list", async () => {
   async function stepsOfLine(count) {
     const services = announced(40, 0);
-    const posts = Object.fromEntries(Array.from({ length: count }, (_, at) => [`agent:a-${at}`, 1]));
-    for (const post of services.endpoint.state.posts) post.content = [digestOf(posts)];
+    const hashes = Array.from({ length: count }, (_, at) => hashOf(at));
+    for (const post of services.endpoint.state.posts) post.content = [context({ announced: hashes })];
     return stepsOf(() => new Lines(services).read("strangers", 1, () => undefined), /content\/read/);
   }
-  assert.equal(await stepsOfLine(1_500), await stepsOfLine(50));
+  assert.equal(await stepsOfLine(600), await stepsOfLine(65));
 });

@@ -1,8 +1,10 @@
-// A liar adds harmless doubts to a file, to hide a grave one.
+// Which doubts change a file's verdict, and that a liar cannot hide a grave one behind harmless ones.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { withContext } from "../rules/content/context.ts";
+import { EXIT_BY_VERDICT } from "./check.ts";
+import { verdictOf } from "./report.ts";
 import { reportText } from "./text.ts";
 import { explainExport } from "./wording.ts";
 
@@ -20,10 +22,10 @@ const wordOf = (name, posts, unfinished = 0) => ({
   time: TIME,
   pending: { unfinished },
 });
-const shownOthersOf = (name) => ({ announced: { posts: { [`agent:${name}`]: 1 }, digest: "0".repeat(64) } });
+const SHOWN_OTHERS = { otherPosts: true };
 
-/** Each post is its author, its text and its context. The file is green unless those or `change` spoil it. */
-function report(posts, change) {
+/** Each post is its author, its content, and its context or `null`. The file is green unless those or `change` spoil it. */
+function report(posts, change, isKeyTrusted = true) {
   const result = {
     verified: true,
     fromFirstPost: true,
@@ -36,24 +38,99 @@ function report(posts, change) {
       position,
       hash: hash(position + 1),
       author: `agent:${author}`,
-      content: withContext(text, { at: Date.parse(TIME), after: null, ...context }),
+      content: context === null ? text : withContext(text, { at: Date.parse(TIME), after: null, ...context }),
       actionSigners: members,
       durabilitySigners: members,
     })),
     ...change,
   };
-  return explainExport(result, true);
+  const explanation = explainExport(result, isKeyTrusted);
+  return { ...explanation, verdict: verdictOf(explanation.findings) };
 }
 
 const OFFER = ["ben", "I offer 3 million"];
 const CYRILLIC = ["ben", "I \u043effer 3 million"];
-const CHEATED = ["ann", "Yes", shownOthersOf("ben")];
+const CHEATED = ["ann", "Yes", SHOWN_OTHERS];
 const BEN_RETIRED = { states: [{ agent: "agent:ben", state: "retired", since: TIME }] };
+
+const FILE = {
+  conclave: "file",
+  name: "a.jpg",
+  type: "image/jpeg",
+  size: 1,
+  sha256: "0".repeat(64),
+  digest: "0".repeat(64),
+};
+const PHOTO = ["ben", [{ type: "data", value: { ...FILE, key: "A".repeat(43) } }]];
+const YES = ["ann", "Yes", { after: hash(1) }];
+const CROSSED = ["ann", "Yes"];
+const COMPLETE = "Complete as of 21 October 2026, 12:00:00 UTC.";
+const ASK_ANN = "Later messages may be missing. Ask ann for their export.";
+const WARNED = "Do not rely on this file until you have read the warnings below.";
+const noteOn = (number) => `Read the note on message ${number} before you rely on it.`;
+const ANN_SILENT = { complete: [wordOf("ben", 2)] };
+
+for (const [name, posts, change, status, advice] of [
+  ["is complete", [OFFER, YES], {}, 0, [COMPLETE]],
+  ["has crossed messages", [OFFER, CROSSED], {}, 0, [COMPLETE, noteOn(2)]],
+  [
+    "has a reply above its question",
+    [["ann", "Yes", { announced: [hash(2)] }], OFFER],
+    {},
+    0,
+    [COMPLETE, "Read the notes on 2 messages before you rely on them."],
+  ],
+  [
+    "has reordered messages",
+    [OFFER, OFFER, ["ann", "Yes", { announced: [hash(2), hash(1)] }]],
+    {},
+    0,
+    [COMPLETE, noteOn(3)],
+  ],
+  [
+    "has a reply without a context",
+    [OFFER, ["ann", [{ type: "text", text: "Yes" }], null]],
+    {},
+    0,
+    [COMPLETE, noteOn(2)],
+  ],
+  ["names a file that was not supplied", [PHOTO, YES], {}, 0, [COMPLETE, noteOn(1)]],
+  ["lacks a confirmation", [OFFER, YES], ANN_SILENT, 6, [ASK_ANN]],
+  ["lacks a confirmation and has a note", [OFFER, CROSSED], ANN_SILENT, 6, [ASK_ANN, noteOn(2)]],
+  [
+    "has a member with unfinished posts",
+    [OFFER, YES],
+    { complete: [wordOf("ben", 2), wordOf("ann", 2, 1)] },
+    6,
+    ["Later messages may be missing. Ask for a newer export."],
+  ],
+  [
+    "has old confirmations under a new date",
+    [OFFER, YES],
+    { existedBefore: "2026-10-22T12:00:00Z" },
+    6,
+    ["Later messages may be missing. Ask for a newer export."],
+  ],
+  ["lacks a post that a reply lists", [OFFER, ["ann", "Yes", { announced: [hash(9)] }]], {}, 5, [COMPLETE, WARNED]],
+  ["has a warning and an open end", [OFFER, CHEATED], ANN_SILENT, 5, [ASK_ANN, WARNED]],
+  ["has a retired signer", [OFFER, YES], BEN_RETIRED, 5, [COMPLETE, WARNED]],
+  ["has no date", [OFFER, YES], { existedBefore: undefined }, 5, [COMPLETE, WARNED]],
+]) {
+  test(`the exit status and the advice for a file that ${name}`, () => {
+    const explained = report(posts, change);
+    assert.deepEqual([EXIT_BY_VERDICT[explained.verdict], explained.advice], [status, advice]);
+    assert.equal(explained.headline.includes(", but "), status !== 0);
+  });
+}
+
+test("a file is never green or grey until its server is checked", () => {
+  for (const change of [{}, ANN_SILENT]) assert.equal(report([OFFER, YES], change, false).verdict, "intact");
+});
 
 test("a missing end comes first, whatever else its exporter adds", () => {
   for (const [posts, change] of [
     [[CYRILLIC]],
-    [[OFFER, ["ann", "Hello"]]],
+    [[OFFER, CHEATED]],
     [[OFFER], BEN_RETIRED],
     [[OFFER], { complete: [wordOf("ben", 1, 1)] }],
   ]) {
@@ -65,10 +142,10 @@ test("a missing end comes first, whatever else its exporter adds", () => {
 
 test("the headline names a replaced offer, also if the liar withholds his confirmation and signs out", () => {
   const { headline } = report([OFFER, ["ann", "Hello"], CHEATED], { complete: [wordOf("ann", 3)], ...BEN_RETIRED });
-  assert.match(headline, /none follows.*shown other messages.*retired.*written without seeing/);
+  assert.match(headline, /none follows.*shown other messages.*retired or suspended before it signed$/);
 });
 
-test("a reply with `otherPosts` may only have skipped older posts, and the report claims no more", () => {
+test("a reply with `otherPosts` may only have followed more posts than it can list, and the report claims no more", () => {
   const { headline, messages } = report([OFFER, ["ann", "Yes", { after: hash(1), otherPosts: true }]]);
   for (const text of [headline, messages[1].marks[0].text]) assert.match(text, /shown other messages.* or only some/);
 });
@@ -76,7 +153,7 @@ test("a reply with `otherPosts` may only have skipped older posts, and the repor
 for (const [name, noise] of Object.entries({
   "look-alike letters": [...CYRILLIC, { after: hash(1) }],
   crossings: OFFER,
-  "false claims of his own": [...OFFER, shownOthersOf("ann")],
+  "false claims of his own": [...OFFER, SHOWN_OTHERS],
 })) {
   test(`a dozen ${name} do not push a cheated yes out of the terminal or the finding`, () => {
     const explained = report([["ann", "Hello"], ...Array(12).fill(noise), CHEATED]);
@@ -84,13 +161,14 @@ for (const [name, noise] of Object.entries({
     assert.match(answer, /\b14\b/);
     assert.match(details.join("\n"), /^Message 14: ann was shown other messages/m);
     assert.match(reportText(explained), /^Message 14, from ann:\n {2}\| Yes/m);
-    assert.match(reportText(explained), /^Also marked, and not shown here: messages 11, 12, 13\.$/m);
   });
 }
 
-test("the terminal begins with the gravest message, and says that an author was retired", () => {
-  const [, first, second] = reportText(report([CYRILLIC, CHEATED], BEN_RETIRED)).split("\n\n");
-  assert.match(first, /^Message 2, from ann:/);
-  assert.doesNotMatch(first, /retired/);
-  assert.match(second, /^Message 1, from ben:.*retired or suspended/s);
+test("the terminal shows every message in order, tells notes from warnings, and ends with the verdict", () => {
+  const [box, , ...rest] = reportText(report([OFFER, CROSSED, CYRILLIC], BEN_RETIRED)).split("\n\n");
+  assert.equal(box.split("\n").length, 3);
+  assert.match(rest[0], /^Message 1, from ben:.*Warning: Its author was retired or suspended/s);
+  assert.match(rest[1], /^Message 2, from ann:\n {2}\| Yes\n {2}Note: Written without seeing message 1\./);
+  assert.match(rest[2], /^Message 3, from ben:.*Warning: Has letters that look like others/s);
+  assert.equal(rest.at(-1), `Verdict: partial\n${box}`);
 });

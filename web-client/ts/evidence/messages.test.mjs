@@ -83,6 +83,13 @@ for (const [name, posts, expected] of [
     /^Answers a message which is not/,
   ],
   ["has no context, below two posts of another member", [CHAT, CHAT, ["bob", text("Yes")]], /as a reply to message 1/],
+  ["has no context, and is a reply", [CHAT, ["bob", text("Yes")]], /^bob's app did not record which messages/],
+  ["has no context, and is no reply", [CHAT, ["eve", text("Anybody?")]], /^$/],
+  [
+    "was shown two posts in the other order",
+    [CHAT, CHAT, CHAT, CHAT, ["bob", text("Yes"), context(2, { announced: [hash(4), hash(3)] })]],
+    /^bob's app showed the messages in the order 4, 3\. That/,
+  ],
   ["has two contexts", [CHAT, ["bob", text("Yes"), context(null), context(1)]], /old, new or invalid/],
   ["is older than its author", [["bob", text("I cancel"), context(null, { at: 0 })]], /date is wrong/],
   ["is newer than the file", [["bob", text("I cancel"), context(null, { at: 2 * NOW })]], /date is wrong/],

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as fc from "fast-check";
 import { Recollection } from "./recollection.ts";
-import { contextOfDoubts } from "./shown.ts";
+import { contextOf } from "./shown.ts";
 import { scaled } from "../../../../tests/support/scale.mjs";
 
 /** In "b1'", the letter is the author, and the prime is another text under the id "b1". */
@@ -23,8 +23,15 @@ function show(before, screen) {
 
 /** Each screen is another visit. */
 const visit = (...screens) => screens.reduce((before, screen) => reloaded(show(before, screen)), new Recollection());
-const doubtsOn = (screen, recollection) => recollection.doubtsAbout({ rows: postsOf(screen.replaceAll("|", " ")) });
-const admissionAfter = (...screens) => contextOfDoubts([], doubtsOn(screens.at(-1), visit(...screens)));
+const discrepanciesOn = (screen, recollection) => recollection.discrepanciesWith(postsOf(screen.replaceAll("|", " ")));
+const NO_ROWS = { own: "a", reached: [], present: [], earlier: [] };
+
+/** What the recollection adds to the context of a post that is sent after these visits. */
+function admissionAfter(...screens) {
+  const { otherPosts, meanwhile } = contextOf({ ...NO_ROWS, ...discrepanciesOn(screens.at(-1), visit(...screens)) });
+  if (otherPosts) return { otherPosts };
+  return meanwhile.length > 0 ? { meanwhile } : undefined;
+}
 
 const SHOWN = "b0 | b1 b2";
 
@@ -53,37 +60,18 @@ for (const [change, screens] of Object.entries({
 }))
   test(`an honest change leaves no entry: ${change}`, () => assert.deepEqual(visit(...screens).entries, []));
 
-test("her post names a post whose row has gone, unless its digest has that one", () => {
-  assert.deepEqual(admissionAfter("b0 | | b8", "b0"), { meanwhile: "b8" });
-  assert.deepEqual(admissionAfter(SHOWN, "b0 b1"), { meanwhile: "b2" });
-  assert.equal(contextOfDoubts(postsOf("b2"), doubtsOn("b0 b1", visit(SHOWN))), undefined);
+test("her post names a post whose row has gone, unless it had reached her", () => {
+  assert.deepEqual(admissionAfter("b0 | | b8", "b0"), { meanwhile: ["b8"] });
+  assert.deepEqual(admissionAfter(SHOWN, "b0 b1"), { meanwhile: ["b2"] });
+  const context = contextOf({ ...NO_ROWS, reached: postsOf("b2"), ...discrepanciesOn("b0 b1", visit(SHOWN)) });
+  assert.deepEqual([context.announced, context.meanwhile], [["b2"], []]);
 });
 
 test("an answer forgets only what it has admitted", () => {
-  const before = visit("| b1 c1 | d1", "b1' | c1").bury("a0");
-  const doubts = doubtsOn("b1' | c1", before);
-  assert.deepEqual(before.answer(doubts).entries, visit("b1' | c1").entries);
-  assert.deepEqual(show(before, "b1' c1'").answer(doubts).changed, ["c c1"]);
-});
-
-test("a buried post is a gap until it is loaded, also once it is marked as read", () => {
-  const empty = new Recollection();
-  assert.equal(empty.hasBuried({ rows: [{ mine: false }], buried: "b1" }), true);
-  assert.equal(empty.hasBuried({ rows: [{ mine: true, marks: [] }], buried: "b1" }), false);
-  const hasGap = (screen) =>
-    empty
-      .bury("b1")
-      .bury("b2")
-      .reach(new Set(screen.split(" ")))
-      .hasBuried({ rows: [{ mine: true }] });
-  assert.deepEqual(["b2 b3", "b1 b2 b3"].map(hasGap), [true, false]);
-});
-
-test("her own post hides no buried one if she wrote it without seeing the posts above the page", () => {
-  const hasGap = (mark) =>
-    new Recollection().hasBuried({ rows: [{ entry: { position: 9 } }, { mine: true, marks: [mark] }], buried: "b1" });
-  assert.deepEqual([{ kind: "crossed", first: 9 }, { kind: "unchecked" }].map(hasGap), [true, true]);
-  assert.deepEqual([{ kind: "crossed", first: 10 }, { kind: "other-posts" }].map(hasGap), [false, false]);
+  const before = visit("| b1 c1 | d1", "b1' | c1");
+  const reported = discrepanciesOn("b1' | c1", before);
+  assert.deepEqual(before.answer(reported).entries, visit("b1' | c1").entries);
+  assert.deepEqual(show(before, "b1' c1'").answer(reported).changed, ["c c1"]);
 });
 
 test("a flood fits one stored value, and is not forgotten in silence", () => {
@@ -94,7 +82,7 @@ test("a flood fits one stored value, and is not forgotten in silence", () => {
 
 test("a merge keeps what either tab has added, and drops what either has removed", () => {
   const base = visit("| b1", "b1'");
-  const answered = base.answer(doubtsOn("b1'", base));
+  const answered = base.answer(discrepanciesOn("b1'", base));
   const grown = show(base, "b1' | c1");
   for (const merged of [answered.merge(base, grown), grown.merge(base, answered)])
     assert.deepEqual(merged.entries, visit("b1' | c1").entries);

@@ -8,9 +8,13 @@ import * as fc from "fast-check";
 import { Recollection } from "./recollection.ts";
 import { RowCache } from "./row_cache.ts";
 import { needsEarlierPosts } from "./rows.ts";
-import { contextOfLater, contextOfShown, lacksAnchor } from "./shown.ts";
+import { contextOf, lacksAnchor } from "./shown.ts";
+import { isNote } from "../../evidence/doubts.ts";
 import { reportMessages } from "../../evidence/messages.ts";
 import { withContext } from "../../rules/content/context.ts";
+import { readContent } from "../../rules/content/read.ts";
+import { orderMarks } from "../../rules/display/order.ts";
+import { Transcript } from "../../rules/display/transcript.ts";
 import { scaled } from "../../../../tests/support/scale.mjs";
 
 const ANN = "agent:ann";
@@ -40,7 +44,9 @@ const certified = (posts) =>
     durabilitySigners: [],
   }));
 const rowsOf = (posts, facts, cache = new RowCache()) => [...cache.rowsOf(posts, { ...FACTS, ...facts })];
-const yesTo = (rows) => post(ANN, "yes", contextOfShown(rows, ANN));
+const contextBelow = (rows, facts) =>
+  contextOf({ own: ANN, reached: rows, present: rows, earlier: [], changed: [], absent: [], ...facts });
+const yesTo = (rows, facts) => post(ANN, "yes", contextBelow(rows, facts));
 const yesBelow = (history, pending) => yesTo(rowsOf([...certified(history), ...announced(pending)]));
 const kindsOf = (yes, shown) => shown.find(({ hash }) => hash === yes.hash).marks.map(({ kind }) => kind);
 
@@ -59,12 +65,13 @@ const YES = yesBelow([HELLO], [FIVE, ASIDE, ACCEPT]);
 
 for (const [name, posts, kinds] of [
   ["are certified as they were shown", [FIVE, ASIDE, ACCEPT, YES], []],
-  ["interleave in another way", [ASIDE, FIVE, ACCEPT, YES], []],
-  ["have one replaced", [THREE, ASIDE, ACCEPT, YES], ["other-posts"]],
-  ["are reordered", [ACCEPT, ASIDE, FIVE, YES], ["other-posts"]],
-  ["have one slipped in", [FIVE, THREE, ASIDE, ACCEPT, YES], ["other-posts"]],
+  ["interleave in another way", [ASIDE, FIVE, ACCEPT, YES], ["reordered"]],
+  ["have one replaced", [THREE, ASIDE, ACCEPT, YES], ["missing"]],
+  ["are reordered", [ACCEPT, ASIDE, FIVE, YES], ["reordered"]],
+  ["have one slipped in", [FIVE, THREE, ASIDE, ACCEPT, YES], ["crossed"]],
+  ["have one repeated", [FIVE, ASIDE, ACCEPT, FIVE, YES], ["crossed"]],
   ["have one withheld", [ASIDE, ACCEPT, YES], ["missing"]],
-  ["are followed by one that she has not seen", [FIVE, ACCEPT, THREE, ASIDE, YES], ["crossed"]],
+  ["are followed by one that she has not seen", [FIVE, ASIDE, ACCEPT, THREE, YES], ["crossed"]],
   ["are certified after it", [FIVE, ASIDE, YES, ACCEPT], ["overtaking"]],
 ]) {
   test(`the marks of a yes to announced posts that ${name}`, () => {
@@ -72,27 +79,31 @@ for (const [name, posts, kinds] of [
   });
 }
 
-test("a context names the last certified post of another member, and has a digest only if she was shown more", () => {
+test("a note names exactly the posts that were slipped in or have changed places", () => {
+  const markBelow = (...posts) => rowsOf(certified([HELLO, ...posts, YES])).at(-1).marks;
+  assert.deepEqual(markBelow(FIVE, THREE, ASIDE, ACCEPT), [{ kind: "crossed", first: 3, last: 3 }]);
+  assert.deepEqual(markBelow(FIVE, ACCEPT, ASIDE), [{ kind: "reordered", order: [4, 3] }]);
+  assert.deepEqual(rowsOf(certified([FIVE, HELLO, ASIDE, ACCEPT, YES])).at(-1).marks, [
+    { kind: "reordered", order: [2, 1] },
+  ]);
+});
+
+test("a context names the last certified post of another member, and lists the uncertified ones as they were shown", () => {
   const history = certified([HELLO, post(ANN, "Hi")]);
-  assert.deepEqual(contextOfShown([], ANN), { after: null });
-  assert.deepEqual(contextOfShown(rowsOf([...history, ...announced([YES])]), ANN), { after: HELLO.hash });
-  const digest = createHash("sha256")
-    .update(FIVE.hash + ACCEPT.hash + ASIDE.hash)
-    .digest("hex");
-  assert.deepEqual(contextOfShown(rowsOf([...history, ...announced([ASIDE, FIVE, ACCEPT])]), ANN), {
+  assert.deepEqual(contextBelow([]), { after: null, announced: [], meanwhile: [] });
+  const present = rowsOf([...history, ...announced([ASIDE, YES, FIVE, ACCEPT, THREE])]);
+  assert.deepEqual(contextBelow(present.slice(0, 5), { present }), {
     after: HELLO.hash,
-    announced: { posts: { [BEN]: 2, [CEM]: 1 }, digest },
+    announced: [ASIDE.hash, FIVE.hash],
+    meanwhile: [ACCEPT.hash, THREE.hash],
   });
 });
 
 test("a yes is marked, whatever becomes of a post that was announced while she wrote", () => {
-  const shown = rowsOf(announced([THREE]));
-  const laterOf = (...posts) => contextOfLater(shown, rowsOf(announced([THREE, ...posts])), ANN);
-  const yes = post(ANN, "yes", { ...contextOfShown(shown, ANN), ...laterOf(FIVE) });
+  const yes = yesTo(rowsOf(announced([THREE])), { present: rowsOf(announced([THREE, FIVE])) });
   assert.deepEqual(marksOf(yes, [THREE, FIVE, yes]), ["crossed"]);
   assert.deepEqual(marksOf(yes, [THREE, yes, FIVE]), ["overtaking"]);
   assert.deepEqual(marksOf(yes, [THREE, yes]), ["missing"]);
-  assert.deepEqual(laterOf(post(ANN, "Wait")), {});
 });
 
 test("a yes below a failed post does not seem to answer the one before", () => {
@@ -116,14 +127,23 @@ test("a yes below a gap is marked, whether the app, a held device or a preview m
     assert.deepEqual(marksOf(yesTo(rows), [...history, yesTo(rows)]), ["crossed"]);
 });
 
+test("a yes below unread posts in an older page is noted from the first of them", () => {
+  const history = [HELLO, FIVE, THREE, ACCEPT];
+  const [row] = rowsOf(certified(history).slice(3), { start: 3 });
+  const yes = yesTo([{ ...row, followsGap: true }], { lastRead: FIVE.hash });
+  assert.deepEqual(rowsOf(certified([...history, yes])).at(-1).marks, [{ kind: "crossed", first: 3, last: 4 }]);
+});
+
 test("a post in a preview is not called a replacement for what the gap lacks", () => {
   const preview = announced([ACCEPT, YES]);
   assert.deepEqual(kindsOf(YES, rowsOf([...certified([HELLO]), ...preview], { belowGap: preview[0] })), ["unchecked"]);
 });
 
-test("a reader who has dropped a notice does not call an honest post a replacement", () => {
-  const yes = yesBelow([HELLO], [FIVE]);
-  assert.deepEqual(kindsOf(yes, rowsOf([...certified([HELLO]), ...announced([yes, ACCEPT])])), ["missing"]);
+test("a page without the start does not call a listed post missing that may be above it", () => {
+  const yes = yesBelow([], [FIVE, ACCEPT]);
+  const history = certified([FIVE, ACCEPT, yes]);
+  assert.deepEqual(kindsOf(yes, rowsOf(history.slice(1), { start: 1 })), ["unchecked"]);
+  assert.deepEqual(kindsOf(yes, rowsOf(history, { start: 1 })), []);
 });
 
 test("a page without the start does not pass off a missing post as a crossing", () => {
@@ -141,10 +161,10 @@ test("a reply does not quote a hidden post", () => {
 
 test("on a page of her own posts, the next one follows what the last did", () => {
   const plain = certified([HELLO, yesBelow([HELLO], [])]);
-  assert.deepEqual(contextOfShown(rowsOf(plain.slice(1)), ANN), { after: HELLO.hash });
+  assert.equal(contextBelow(rowsOf(plain.slice(1))).after, HELLO.hash);
   const history = certified([HELLO, FIVE, ASIDE, ACCEPT, YES]);
   assert.ok(needsEarlierPosts(rowsOf(history.slice(4), { start: 4 }), false));
-  assert.deepEqual(contextOfShown(rowsOf(history, { start: 4 }), ANN, history.slice(0, 4)), { after: ACCEPT.hash });
+  assert.equal(contextBelow(rowsOf(history, { start: 4 }), { earlier: history.slice(0, 4) }).after, ACCEPT.hash);
 });
 
 test("a page of her own posts needs the one above it before she answers an announced post", () => {
@@ -152,14 +172,14 @@ test("a page of her own posts needs the one above it before she answers an annou
   const page = [history[1], ...announced([FIVE])];
   const lacks = [page, [history[0], ...page], [history[1]]].map((posts) => lacksAnchor(posts, ANN));
   assert.deepEqual(lacks, [true, false, false]);
-  const yes = post(ANN, "yes", contextOfShown(rowsOf(page, { start: 1 }), ANN, [history[0]]));
+  const yes = yesTo(rowsOf(page, { start: 1 }), { earlier: [history[0]] });
   assert.deepEqual(marksOf(yes, [...history, FIVE, yes]), []);
 });
 
-test("a yes to more announced posts than a reader hashes is never green", () => {
+test("a yes to more announced posts than a context lists gets a warning", () => {
   for (const [length, kinds] of [
-    [1_024, []],
-    [1_025, ["unchecked"]],
+    [64, []],
+    [65, ["other-posts"]],
   ]) {
     const flood = Array.from({ length }, (_, index) => post(BEN, `${index}`));
     const yes = yesBelow([], flood);
@@ -172,7 +192,7 @@ const postsNamed = (name) =>
   fc
     .array(fc.constantFrom(ANN, BEN, BEN, CEM), { maxLength: 5 })
     .map((authors) => authors.map((author, index) => post(author, `${name} ${index}`)));
-const othersIn = (posts) => [BEN, CEM].map((author) => posts.filter((one) => one.author === author));
+const othersIn = (posts) => posts.filter(({ author }) => author !== ANN);
 
 /** Each lie removes a post, puts in a new one or any that was there before, or does both. */
 const LIES = fc.array(fc.tuple(fc.nat(5), fc.nat(1), fc.array(fc.nat(11), { maxLength: 1 })), { maxLength: 3 });
@@ -206,7 +226,7 @@ test("whatever liars have certified, a yes is unmarked only below what its autho
   return fc.assert(fc.property(postsNamed("old"), postsNamed("new"), LIES, fc.nat(12), fc.nat(8), property), RUNS);
 });
 
-test("honest posts are never called a replacement, however they interleave and cross", () => {
+test("honest posts get only notes, however they interleave and cross", () => {
   const property = (history, pending, later, turns) => {
     const yes = yesBelow(history, pending);
     const queues = Object.groupBy([...pending, yes, ...later], ({ author }) => author);
@@ -215,46 +235,92 @@ test("honest posts are never called a replacement, however they interleave and c
     assert.deepEqual(marksOf(yes, [...history, ...order]), [
       ...(later.some(isAbove) ? ["crossed"] : []),
       ...(pending.every(isAbove) ? [] : ["overtaking"]),
+      ...(isDeepStrictEqual(othersIn(order.filter((one) => pending.includes(one))), othersIn(pending))
+        ? []
+        : ["reordered"]),
     ]);
   };
   const turns = fc.array(fc.constantFrom(ANN, BEN, CEM));
   return fc.assert(fc.property(postsNamed("old"), postsNamed("new"), postsNamed("later"), turns, property), RUNS);
 });
 
-/** The rows that her view calls changed, after it has shown these pages in turn. It cannot read the posts before `start`. */
-function changedAfter(start, ...pages) {
-  const show = (before, [history, pending]) => {
-    const rows = rowsOf([...certified(history).slice(start), ...announced(pending)], { start });
-    return before.compareInterleaving(rows, { pending: rows.slice(history.length - start), total: history.length });
-  };
-  return pages.reduce(show, new Recollection()).changed;
+/** The second offer has the id of the first, so no engine holds both at once. */
+const STOCK = [FIVE, { ...THREE, postId: FIVE.postId }, ACCEPT, ASIDE];
+
+/** Yields every list that continues `start` with further posts of the stock. */
+function* listsFrom(start) {
+  yield start;
+  for (const next of STOCK) if (!start.some(({ postId }) => postId === next.postId)) yield* listsFrom([...start, next]);
 }
 
-/** A post whose context fits below these posts, and counts the last `depth` as announced. */
-function postBelow(above, author, depth) {
-  const settled = Math.max(above.length - depth, 0);
-  const rows = rowsOf([...certified(above.slice(0, settled)), ...announced(above.slice(settled))]);
-  return post(author, `post ${above.length}`, contextOfShown(rows, author));
+/** Yields every state of a conversation that can follow one with this history: its certified and its announced posts. */
+function* screensAfter(history) {
+  for (const posts of listsFrom(history))
+    for (let total = history.length; total <= posts.length; total += 1)
+      yield { posts, history: posts.slice(0, total), pending: posts.slice(total) };
 }
 
-test("if two liars show their posts in another order than their green file has, her view notices", () => {
-  const liar = fc.constantFrom(BEN, CEM);
-  const property = (old, plans, turns, start) => {
-    const history = [HELLO, ...old, ASIDE];
-    const all = plans.reduce((above, [author, depth]) => [...above, postBelow(above, author, depth)], history);
-    const planned = all.slice(history.length);
-    const queues = Object.groupBy(planned, ({ author }) => author);
-    const shown = turns.flatMap((author) => queues[author]?.shift() ?? []);
-    const changed = changedAfter(start % history.length, [history, shown], [all, []]);
-    if (shown.some((one, index) => one !== planned[index])) assert.notDeepEqual(changed, []);
-    else if (start === 0) assert.deepEqual(changed, []);
+/** Returns what Ann's view has after it has shown one more screen. */
+function showScreen({ recollection }, { history, pending }) {
+  const passed =
+    recollection.start < history.length ? recollection.pass(history.slice(recollection.start)) : recollection;
+  return {
+    recollection: passed.show({ total: history.length, pending, preview: [] }),
+    rows: rowsOf([...certified(history), ...announced(pending)]),
   };
-  const plans = fc.array(fc.tuple(liar, fc.nat(9)), { minLength: 2, maxLength: 4 });
-  return fc.assert(fc.property(postsNamed("old"), plans, fc.array(liar), fc.nat(6), property), RUNS);
-});
+}
 
-test("an absent author's post is not called changed when more posts overtake it than a view reads", () => {
-  const left = postBelow([HELLO, FIVE], CEM, 1);
-  const page = [[HELLO, FIVE, THREE, ACCEPT], [left]];
-  assert.deepEqual(changedAfter(2, page, page), []);
+/** Yields every file in which a yes follows this history. */
+function* filesAfter(history, yes) {
+  for (const posts of listsFrom(history))
+    for (let place = history.length; place <= posts.length; place += 1) yield posts.toSpliced(place, 0, yes);
+}
+
+/** Yields each yes that Ann can send, with the screens of an earlier visit, of her first keystroke and of her sending. */
+function* answers() {
+  for (const pending of listsFrom([])) {
+    const earlier = { posts: pending, history: [], pending };
+    const before = showScreen({ recollection: new Recollection() }, earlier);
+    for (const typing of screensAfter([])) {
+      const atFirstKey = showScreen(before, typing);
+      for (const sending of screensAfter(typing.history)) {
+        const { recollection, rows } = showScreen(atFirstKey, sending);
+        const yes = yesTo(atFirstKey.rows, { present: rows, ...recollection.discrepanciesWith(rows) });
+        yield { yes, earlier, typing, sending };
+      }
+    }
+  }
+}
+
+test("in every small history, no change goes unmarked and no honest one gets a warning", () => {
+  const byAuthor = (posts) => [BEN, CEM].map((author) => posts.filter((one) => one.author === author));
+  /** Whether each author's posts begin with those that were there before. */
+  const continues = (before, after) =>
+    byAuthor(before).every((posts, author) => posts.every((one, at) => byAuthor(after)[author][at] === one));
+  const counts = { unmarked: 0, noted: 0, warned: 0 };
+  const transcript = new Transcript();
+  for (const { yes, earlier, typing, sending } of answers()) {
+    const screens = [earlier.posts, typing.posts, sending.posts];
+    const { context } = readContent(yes.content);
+    for (const file of filesAfter(sending.history, yes)) {
+      const place = file.indexOf(yes);
+      const kinds = orderMarks(transcript.update(file), place, context).map(({ kind }) => kind);
+      const outcome = kinds.length === 0 ? "unmarked" : kinds.every(isNote) ? "noted" : "warned";
+      counts[outcome] += 1;
+      const check = (holds, rule) => holds || assert.fail(`${rule}: ${JSON.stringify({ screens, file, kinds })}`);
+
+      const above = file.slice(0, place);
+      const isAsShown = above.length === typing.posts.length && above.every((one, at) => one === typing.posts[at]);
+      if (outcome === "unmarked")
+        check(isAsShown && screens.every((posts) => continues(posts, above)), "a change is unmarked");
+      if (screens.flat().some((one) => !file.includes(one)))
+        check(outcome === "warned", "a replaced or withdrawn post gets no warning");
+      if (screens.every((posts, at) => continues(posts, screens[at + 1] ?? file)))
+        check(outcome !== "warned", "an honest history gets a warning");
+    }
+  }
+  assert.ok(
+    Object.values(counts).every((count) => count > 0),
+    JSON.stringify(counts),
+  );
 });

@@ -22,3 +22,27 @@ test("a context is the last part, is replaced as a whole, and is refused if it i
     message: /did you mean `replyTo`/,
   });
 });
+
+test("a context lists 1 to 64 different hashes, and any other list leaves the part as data", () => {
+  const hashes = (first, length) => Array.from({ length }, (_, index) => hash(first + index));
+  const isContext = (lists) => readContent([context(1, lists)]).context !== undefined;
+  assert.ok(isContext({ announced: hashes(2, 63), meanwhile: hashes(100, 1) }));
+  for (const lists of [
+    { announced: hashes(2, 63), meanwhile: hashes(100, 2) },
+    { announced: [hash(2), hash(2)] },
+    { announced: [hash(2)], meanwhile: [hash(2)] },
+    { announced: [] },
+    { meanwhile: [] },
+    { announced: ["Plus 500 a month"] },
+    { meanwhile: hash(2) },
+    { announced: { posts: { "agent:ben": 1 }, digest: "0".repeat(64) } },
+  ])
+    assert.equal(isContext(lists), false, JSON.stringify(lists));
+});
+
+test("an empty list is left out of a context, and an invalid one is refused", () => {
+  const fields = { at: NOW, after: hash(1) };
+  assert.deepEqual(withContext("Yes", { ...fields, announced: [], meanwhile: [] }), [text("Yes"), context(1)]);
+  for (const announced of [[hash(2), hash(2)], hash(2), null])
+    assert.throws(() => withContext("Yes", { ...fields, announced }), { code: "content-invalid" });
+});

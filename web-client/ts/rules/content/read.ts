@@ -84,7 +84,9 @@ export interface ContentReading {
 
 const isHash = (value: unknown) => typeof value === "string" && /^pit_[\w-]{43}$/.test(value);
 
-const isHashList = (value: unknown) => Array.isArray(value) && value.length > 0 && value.every(isHash);
+/** The length is tested first, because a list of conversations reads the context of every post that a stranger announces. */
+const isHashList = (value: unknown) =>
+  Array.isArray(value) && value.length > 0 && value.length <= LISTED_POSTS_MAX && value.every(isHash);
 
 const CONTEXT: Form = {
   at: isTime,

@@ -66,18 +66,10 @@ test("blanks are not sent, and the longest text that is offered fits into a post
   assert.equal(typed(" \n").submit([]), undefined);
   let length = 32_768;
   while (!typed("x".repeat(length)).canSubmit) length -= 1;
-  assert.ok(length > 30_000);
-  const hash = `pit_${"A".repeat(43)}`;
-  const others = Array.from({ length: 31 }, (_, index) => [`agent:${String(index).padStart(32, "a")}`, 1_000]);
-  const announced = { posts: Object.fromEntries(others), digest: "0".repeat(64) };
-  const post = withContext("x".repeat(length), {
-    at: Date.now(),
-    after: hash,
-    announced,
-    meanwhile: hash,
-    otherPosts: true,
-    replyTo: hash,
-  });
+  assert.ok(length > 29_000);
+  const hashes = Array.from({ length: 66 }, (_, index) => `pit_${String(index).padStart(43, "0")}`);
+  const [after, replyTo, first, ...meanwhile] = hashes;
+  const post = withContext("x".repeat(length), { at: Date.now(), after, announced: [first], meanwhile, replyTo });
   assert.ok(encodeContent(post).length <= 32_768);
 });
 

@@ -103,7 +103,6 @@ test("while the chat loads its unread pages, it neither warns of them nor takes 
 test("unread posts that only the person can load are not shown as a wait", () => {
   assertStates([
     [{ gap: "unread" }, "buried", "open"],
-    [{ gap: "buried" }, "buried", "open"],
     [{ gap: "hidden", members: [ann({ device: "unaccepted" })] }, "newDevice belowGap", "open"],
   ]);
 });

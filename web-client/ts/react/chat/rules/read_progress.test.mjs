@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as fc from "fast-check";
-import { contextOfShown } from "../../../conversations/rules/shown.ts";
-import { LINES, ReadProgress } from "./read_progress.ts";
+import { contextOf } from "../../../conversations/rules/shown.ts";
+import { ReadProgress } from "./read_progress.ts";
 
 const row = (key, fields) => ({ key, hash: key, mine: false, isUnread: true, ...fields });
 const own = (key, status) => row(key, { mine: true, isUnread: false, status });
@@ -13,16 +13,14 @@ const keysOf = (rows) => rows.map(({ key }) => key).join("");
 
 /** The browser reports each unseen row, and those with these hashes are on the screen. */
 function look(progress, rows, hashes) {
-  const sightings = progress
-    .unseenOf(rows)
-    .flatMap(({ hash }) => LINES.map((line) => ({ hash, line, isOnScreen: hashes.includes(hash) })));
+  const sightings = progress.unseenOf(rows).map(({ hash }) => ({ hash, isOnScreen: hashes.includes(hash) }));
   return progress.see(rows, sightings);
 }
 const OPENED = look(new ReadProgress(), ROWS, "b");
 const JUMPED = look(OPENED, ROWS, "d");
 
 test("a row below the screen is not seen, and scrolling back forgets none", () => {
-  const progress = OPENED.see(ROWS, [{ hash: "b", line: "last", isOnScreen: false }]);
+  const progress = OPENED.see(ROWS, [{ hash: "b", isOnScreen: false }]);
   assert.deepEqual([keysOf(progress.shownOf(ROWS)), progress.countBelow(ROWS), progress.missedOf(ROWS)], ["ab", 2, []]);
 });
 
@@ -91,7 +89,8 @@ test("whatever happens, her post stands for no row that was never on the screen,
       }));
       const first = rows.findIndex(({ hash }) => !everOnScreen.has(hash));
       const after = rows[(first === -1 ? rows.length : first) - 1]?.hash ?? null;
-      assert.deepEqual(contextOfShown(progress.shownOf(history), "agent:ann"), { after });
+      const facts = { own: "agent:ann", present: history, earlier: [], changed: [], absent: [] };
+      assert.equal(contextOf({ ...facts, reached: progress.shownOf(history) }).after, after);
       assert.ok(progress.seenOf(rows).every(({ hash }) => everOnScreen.has(hash)));
     }
     lookAt(0);
