@@ -122,10 +122,12 @@ const SCRIPTS = {
     },
   },
   "docs/evidence.md": {
-    "result.complete": async (code, { alice }) => {
+    "report.verdict": async (code, { alice }) => {
+      await alice.send("agent:bob", "Do you agree?");
+      await bob.send("agent:alice", "Yes");
       const file = await alice.export("agent:bob", { confirm: true });
       await stage.run(code, { file, registryKey: await alice.registryKey() });
-      await stage.prints(/bob had \d+ posts at \w/);
+      await stage.prints(/\d+ no-context /);
     },
   },
   "docs/files.md": {
