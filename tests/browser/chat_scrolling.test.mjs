@@ -159,14 +159,16 @@ describe("a chat in another page", () => {
     assert.deepEqual(await marksOf("Go on"), []);
   });
 
-  test("a tall post that arrives is shown from its start, and signed for once she has reached its end", async () => {
-    await writer.send("agent:reader", `You owe me 9,000.\n${"Some news.\n".repeat(40)}Coffee?`);
+  test("a tall post that arrives is shown from its start, and counts as reached although most of it is off the screen", async () => {
+    // Otherwise the browser underestimates the height of the blocks that it has not drawn.
+    await page.addStyleTag({ content: ".conclave-block { content-visibility: visible !important }" });
+    await writer.send("agent:reader", `You owe me 9,000.\n${"News\n".repeat(4_000)}Coffee?`);
     await showsCertified(page, "Coffee?");
     await drawn(page);
     assert.equal(await isAtEnd(), false);
-    assert.deepEqual(await marksOf("Gladly"), ["crossed"]);
     await waitFor("view.unread === 0");
-    assert.deepEqual(await marksOf("I owe nothing"), []);
+    assert.ok(await inPage("log.scrollHeight - log.scrollTop > 100 * log.clientHeight"), "less than 1% is shown");
+    assert.deepEqual(await marksOf("Gladly"), []);
   });
 
   test("the lowest chat still shows the last line of the last post", async () => {

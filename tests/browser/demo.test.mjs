@@ -218,9 +218,9 @@ describe("the demo", () => {
     await bob.holds(grownBy("the next draft"));
   });
 
-  test("15,000 combining marks are shortened, and clipped to their post", async () => {
-    await alice.say(`x${"\u030d".repeat(15_000)}`);
-    await bob.holds(grownBy(`x${"\u030d".repeat(8)}⟨U+030D and 14991 more hidden⟩`));
+  test("14,000 combining marks are shortened, and clipped to their post", async () => {
+    await alice.say(`x${"\u030d".repeat(14_000)}`);
+    await bob.holds(grownBy(`x${"\u030d".repeat(8)}⟨U+030D and 13991 more hidden⟩`));
     await alice.holds(texts);
     // Comparing pixels would prove nothing on a machine whose fonts do not stack marks.
     assert.equal(

@@ -98,6 +98,24 @@ describe("a post in the demo", () => {
     );
     assert.deepEqual([await warning.count(), await changed.count()], [0, 0]);
     await buyer.page.locator(".conclave-alert", { hasText: "You wrote this after seeing other posts" }).waitFor();
+
+    await t.test("and a text that replaces one on the screen counts as reached from then on", async () => {
+      const [delivery] = await liar.announce(address, ["Delivery is free"]);
+      await buyer.sees("Delivery is free");
+      await drawn(buyer.page);
+      await liar.certify(address, [{ ...delivery, content: "Delivery costs 900" }]);
+      await showsCertified(buyer.page, "Delivery costs 900");
+      await warning.waitFor();
+      await buyer.say("That has changed");
+      await warning.waitFor({ state: "detached" });
+      await buyer.say("900 is too much");
+      await certified(8);
+      const { messages } = await checkExport(await liar.endpoint.export(address));
+      assert.deepEqual(
+        messages.slice(6).map(({ marks }) => marks[0]?.kind),
+        ["other-posts", undefined],
+      );
+    });
   });
 
   test("quotes an offer with its price and number, and leads to it on an older page", async () => {

@@ -128,7 +128,7 @@ describe("files", () => {
     assert.deepEqual(kept, [1, 0]);
   });
 
-  test("the page that checks a history is green only when the right file is supplied", async () => {
+  test("the page that checks a history notes a file that was not supplied, and is red for a wrong one", async () => {
     const buyer = await program("buyer");
     const seller = await program("seller");
     const part = await seller.attach(new File(["pay 5"], "contract.pdf", { type: "application/pdf" }));
@@ -140,18 +140,27 @@ describe("files", () => {
 
     const page = await suite.browser.newPage();
     await page.goto(`${suite.deployment.url}/verify/`);
-    const verdict = (expected, hasText) => page.locator(`[data-verdict="${expected}"]:focus`, { hasText }).waitFor();
+    const verdict = (expected, hasText) =>
+      page.locator(`.outcome:focus:has([data-verdict="${expected}"])`, { hasText }).waitFor();
     await page.getByTestId("file").setInputFiles([file("contract.pdf", "pay 9"), history]);
     await verdict("wrong-file", "a supplied file is in no message");
     await page.getByTestId("key").fill(await fingerprintOf(await seller.registryKey()));
     await page.keyboard.press("Enter");
     await verdict("wrong-file", "The file comes from the server that you expected");
     assert.equal(await page.locator(".verdict.bad").count(), 1);
-    assert.match(await page.getByTestId("post").textContent(), /named "contract.pdf"File 1: It was not supplied/);
+    assert.match(await page.getByTestId("post").textContent(), /named "contract.pdf"Note: File 1: It was not supplied/);
     await assertAccessible(page);
     await page.getByTestId("attached-files").setInputFiles(file("contract.pdf", "pay 5"));
     await verdict("verified", "This message is signed by");
     assert.equal(await page.locator('[data-file="matches"]').count(), 1);
+    assert.equal(await page.getByTestId("mark").count(), 0);
+
+    await page.getByTestId("file").setInputFiles(history);
+    await verdict("intact");
+    await page.getByTestId("key").fill(await fingerprintOf(await seller.registryKey()));
+    await page.keyboard.press("Enter");
+    await verdict("verified", "Read the note on message 1");
+    assert.equal(await page.getByTestId("mark").getAttribute("data-kind"), "unchecked-file");
   });
 
   test("the chat and the report draw a picture alike: by its bytes, upright, still and on white", async () => {

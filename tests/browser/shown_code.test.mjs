@@ -24,11 +24,12 @@ describe("the code that we show", () => {
   const project = makeProject({});
   let vite, Endpoint, bob;
 
-  /** The README's example without its own post. It logs `version` with each message. */
+  /** The README's example without its own post, and with a loop that never ends. It logs `version` with each message. */
   const readmeApp = (version) =>
     sampleWith("README.md", "alice.export")
       .replace("http://127.0.0.1:8787", suite.deployment.url)
       .replace(/^.*alice\.(send|export).*$/gm, "")
+      .replace("break;", "")
       .replace("console.log(", `console.log("${version}", `)
       .replace(/^for await [^]*/m, (loop) => `(async () => {${loop}})();\nwindow.version = "${version}";`)
       .concat("import.meta.hot.accept();");

@@ -7,17 +7,35 @@ import { after, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { Endpoint, withContext } from "../../target/client-package/dist/node.js";
 import { fingerprintOf } from "../../target/client-package/dist/verify.js";
-import { assertAccessible } from "../support/accessibility.mjs";
+import { assertAccessible, assertAccessibleInBothThemes } from "../support/accessibility.mjs";
 import { watch } from "../support/browser.mjs";
-import { temporaryFolder } from "../support/deployment.mjs";
+import { Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { inBrowser } from "../support/suite.mjs";
 import { until } from "../support/until.mjs";
+import { loginOf, WITH_USERS } from "../support/users.mjs";
 
 const read = (file) => fs.readFileSync(new URL(`../../${file}`, import.meta.url), "utf8");
 const sample = read("www/verify/sample.jsonl");
 
 const press = (page, name) => page.getByRole("button", { name }).press("Enter");
-const verdict = (page, expected, hasText) => page.locator(`[data-verdict="${expected}"]:focus`, { hasText }).waitFor();
+const verdict = (page, expected, hasText) =>
+  page.locator(`.outcome:focus [data-verdict="${expected}"]`, { hasText }).waitFor();
+/** The lines of the coloured box. */
+const boxLines = async (page) => (await page.getByTestId("verdict").innerText()).split(/\n+/);
+/** Names the colour that is painted in an element's CSS property, by its hue. */
+const colourOf = (locator, property) =>
+  locator.evaluate((element, property) => {
+    const canvas = document.createElement("canvas").getContext("2d");
+    canvas.fillStyle = getComputedStyle(element)[property];
+    canvas.fillRect(0, 0, 1, 1);
+    const [red, green, blue] = canvas.getImageData(0, 0, 1, 1).data;
+    const strongest = Math.max(red, green, blue);
+    if (strongest - Math.min(red, green, blue) < 6) return "grey";
+    if (strongest === red) return green - blue > (red - blue) / 3 ? "yellow" : "red";
+    return strongest === green ? "green" : "blue";
+  }, property);
+const boxColour = (page) => colourOf(page.getByTestId("verdict"), "backgroundColor");
+const boxSign = (page) => page.locator("#headline").getAttribute("data-sign");
 const choose = (page, text, name = "history.jsonl") =>
   page.getByTestId("file").setInputFiles({ name, mimeType: "text/plain", buffer: Buffer.from(text) });
 async function enterKey(page, key) {
@@ -78,16 +96,18 @@ describe("the page that checks a history", () => {
     await press(page, "Conversation");
     await verdict(page, "intact");
     assert.equal(await page.locator(".full").count(), 0);
+    assert.deepEqual([await boxColour(page), await boxSign(page)], ["yellow", "!"]);
     await press(page, "Compare the fingerprint");
     await page.locator("#key:focus").waitFor();
     await press(page, "Use this fingerprint");
     await verdict(page, "verified");
     assert.equal(await page.locator(".finding.full").count(), 6);
-    assert.equal(await page.locator(".verdict.full").count(), 1);
+    assert.deepEqual([await boxColour(page), await boxSign(page)], ["green", "✓"]);
     const { y } = await page.getByTestId("post").first().boundingBox();
     assert.ok(y < 740, `the messages begin ${y} pixels down the screen`);
     await press(page, "Price changed");
-    await verdict(page, "failed", "Ask the sender for the original file");
+    await verdict(page, "failed", "Do not rely on this file. Ask the sender for the original");
+    assert.deepEqual([await boxColour(page), await boxSign(page)], ["red", "✕"]);
   });
 
   test("a dropped file is verified only with the right fingerprint, and a bare history asks for its key", async () => {
@@ -111,8 +131,9 @@ describe("the page that checks a history", () => {
     await choose(page, read("crates/conversation/tests/export/history.jsonl"));
     await verdict(page, "failed", "without a key");
     await enterKey(page, read("crates/conversation/tests/export/registry.json"));
-    await verdict(page, "partial", "nobody has confirmed that none follows");
-    assert.equal(await page.locator(".verdict.full").count(), 0);
+    await verdict(page, "partial", /nobody has confirmed that none follows.*the file has no date/);
+    assert.equal(await boxColour(page), "yellow");
+    assert.equal((await boxLines(page)).length, 3);
   });
 
   test("the findings are folded until the report is printed", async () => {
@@ -139,7 +160,7 @@ describe("the page that checks a history", () => {
     assert.equal(await page.getByTestId("verdict").isVisible(), false);
   });
 
-  test("an overtaken reply is shown with the post that it answers, and is not green", async (t) => {
+  test("an overtaken reply is shown with the post that it answers, and a note that leaves the file green", async (t) => {
     const agent = (name) =>
       Endpoint.open({ url: suite.deployment.url, name, store: path.join(folder.path, `${name}.db`) });
     const mallory = await agent("mallory");
@@ -155,13 +176,32 @@ describe("the page that checks a history", () => {
     await choose(page, await (await mallory.export(bob.address, { confirm: true })).text());
     await verdict(page, "intact");
     await enterKey(page, await fingerprintOf(await bob.registryKey()));
-    await verdict(page, "partial", "Not certain for message 3");
+    await verdict(page, "verified", /Complete as of .*Read the note on message 3 before you rely on it/);
+    assert.equal(await boxColour(page), "green");
+    assert.match(await page.locator(".outcome .warnings").textContent(), /Not certain for message 3/);
     assert.match(
       await page.getByTestId("post").last().textContent(),
-      /Is the office open\?YesWritten without seeing message 2\./,
+      /Is the office open\?YesNote: Written without seeing message 2\./,
     );
+    assert.equal(await colourOf(page.getByTestId("mark"), "color"), "blue");
+    assert.equal(await page.locator(".partial, .warning, .marked").count(), 0);
     assert.doesNotMatch(await page.locator("#messages").textContent(), /conclave|\{/);
-    await assertAccessible(page);
+    await assertAccessibleInBothThemes(page);
+
+    await t.test("without the other member's confirmation, the box is grey and has no tick", async () => {
+      await choose(page, await (await mallory.export(bob.address)).text());
+      await verdict(page, "intact");
+      await enterKey(page, await fingerprintOf(await bob.registryKey()));
+      await verdict(page, "open-ended");
+      assert.deepEqual(await boxLines(page), [
+        "These 3 messages, in this order, are signed by bob and mallory, but bob has not confirmed that none follows",
+        "Later messages may be missing. Ask bob for their export.",
+        "Read the note on message 3 before you rely on it.",
+      ]);
+      assert.deepEqual([await boxColour(page), await boxSign(page)], ["grey", "?"]);
+      assert.equal(await page.locator(".partial, .warning, .marked").count(), 0);
+      await assertAccessibleInBothThemes(page);
+    });
   });
 
   test("given both sides' files, the page says which is longer, and shows the rest", async (t) => {
@@ -197,7 +237,33 @@ describe("the page that checks a history", () => {
 
     await page.getByTestId("other-file").setInputFiles(await upload("sample.jsonl", new Blob([sample])));
     await compared("unrelated", "The server does not match");
-    await page.locator('[data-verdict="partial"]', { hasText: "ann has not confirmed that none follows" }).waitFor();
+    await page.locator('[data-verdict="open-ended"]', { hasText: "ann has not confirmed that none follows" }).waitFor();
+  });
+
+  test("two files in which one name has different keys get a warning", async (t) => {
+    const deployment = await Deployment.start({ shards: 1, variables: WITH_USERS });
+    t.after(() => deployment.stop());
+    const device = async (user, store) =>
+      Endpoint.open({ url: deployment.url, credential: await loginOf(user), store: path.join(folder.path, store) });
+    await using ann = await device("ann", "ann.db");
+    await using ben = await device("ben", "ben.db");
+    await using impostor = await device("ben", "impostor.db");
+    const files = [];
+    for (const [seller, text] of [
+      [ben, "The price is 120"],
+      [impostor, "The price is 12"],
+    ]) {
+      await seller.send(ann.address, text);
+      const exported = await seller.export(ann.address);
+      files.push({ name: `${files.length}.jsonl`, mimeType: "text/plain", buffer: Buffer.from(await exported.text()) });
+    }
+
+    const page = await open();
+    await page.getByTestId("file").setInputFiles(files);
+    await page.locator('[data-comparison="two-keys"]:focus', { hasText: "ben has different keys" }).waitFor();
+    assert.equal(await colourOf(page.getByTestId("comparison").locator(".verdict"), "backgroundColor"), "yellow");
+    assert.deepEqual(await page.locator("#messages blockquote").allTextContents(), ["The price is 120"]);
+    await assertAccessibleInBothThemes(page);
   });
 
   test("hostile posts stay text on a phone, and a long history is printed whole", async (t) => {
@@ -217,6 +283,7 @@ describe("the page that checks a history", () => {
     await choose(page, await (await writer.export(reader.address)).text(), markup);
     await verdict(page, "intact");
     assert.equal(await page.locator("blockquote p").first().textContent(), `${markup}⟨U+202E⟩001`);
+    assert.match(await page.locator(".marked .warning").textContent(), /^Warning: Has hidden characters/);
     assert.deepEqual([await page.locator("img").count(), await page.getByTestId("post").count()], [0, 50]);
     await assertAccessible(page);
     await press(page, "Show more messages (51 left)");

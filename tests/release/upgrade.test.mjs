@@ -91,11 +91,12 @@ for (const { versions, fixture, install, draft } of [...published, rehearsal]) {
       assert.deepEqual((await alice.run(hashes, "agent:bob")).slice(0, -2), expected.hashes);
       await carol.run(send, ["group:alice,bob", "to all again"]);
       assert.deepEqual(await carol.run(texts, "group:alice,bob"), ["to all", "to all again"]);
-      await verify(5, await alice.run(exported, "agent:bob"));
+      await verify(6, await alice.run(exported, "agent:bob"));
     });
 
-    test("an old export is still valid, with a warning because no other member confirmed it", async () => {
-      assert.match(await verify(5, expected.exported), /by the word of alice only/);
+    test("an old export is still valid, but open-ended because no other member confirmed it", async () => {
+      assert.match(await verify(6, expected.exported), /by the word of alice only/);
+      // A bare history also lacks a date, which is a warning.
       assert.match(await verify(5, expected.bare), /Nobody signed where this file ends/);
     });
   });

@@ -62,7 +62,7 @@ async function takeChat(browser) {
     await report.getByTestId("key").fill(fingerprint);
     await report.keyboard.press("Enter");
     await report.locator('[data-testid="verdict"][data-verdict="verified"]').waitFor();
-    await takePicture("docs/report", report.getByTestId("verdict"));
+    await takePicture("docs/report", report.locator("section.outcome"));
   } finally {
     await deployment.stop();
   }
