@@ -1,7 +1,7 @@
 // @ts-nocheck
 // The checker of the marks on replies (decision 0090). It has the form of those in `checkers.mjs`.
 //
-// It computes no digest. It compares the posts above a reply with the rows that its author's page had when she sent it.
+// It ignores the lists in a context, and compares the posts above a reply with the rows on its author's page at the time.
 
 import { isCalledReplaced, nameOf } from "./page.mjs";
 import { describe, messagesOf, visitsOf } from "./talk_checkers.mjs";
@@ -40,7 +40,7 @@ export const LIAR_CHECKERS = {
 
 const canChange = (topic) => topic.hasLiar || topic.hasDroppedNotice;
 
-/** Whether a reply says that posts had changed, or were never shown. */
+/** Whether a reply says that posts had changed after they were shown. */
 const admitsChange = ({ content }) => content.at(-1).value?.otherPosts === true;
 
 /** The rows, below the older posts that are not loaded. Those count as shown. */
@@ -69,21 +69,22 @@ function* problemsOfReport(world, side) {
   }
 }
 
-/** No member chooses how two authors interleave, so each author's posts are compared by themselves. */
+/** A reply is unmarked exactly if the other members' posts above it are those that its author was shown, in order. */
 function* problemsOfReply(world, topic, reply, above) {
   const name = nameOf(reply);
-  const { rows, hasUnreadAbove, hasSeenChange } = world.shownRows.get(name) ?? {};
+  const { rows, hasSeenChange } = world.shownRows.get(name) ?? {};
   // The liar and the shop's handler have no page.
   if (rows === undefined) return;
   const shown = withOlder(topic, rows);
   const others = topic.members.filter((member) => member !== reply.author);
   const continues = (posts, start) => others.every((one) => beginsWith(postsBy(one, posts), postsBy(one, start)));
-  const isAsShown = continues(above, shown) && continues(shown, above);
+  const hashesOfOthers = (posts) => posts.flatMap(({ author, hash }) => (author === reply.author ? [] : hash)).join();
+  const isAsShown = hashesOfOthers(above) === hashesOfOthers(shown);
   const kinds = reply.marks.map(({ kind }) => kind);
   if ((!isAsShown || hasSeenChange || admitsChange(reply)) && kinds.length === 0) yield `does not mark "${name}"`;
-  if (admitsChange(reply) && (canChange(topic) || hasUnreadAbove)) return;
+  if (admitsChange(reply) && canChange(topic)) return;
 
-  // Below a gap, or on a page with only her own posts, she may not have seen the older ones.
+  // Below a gap, or on a page with only own posts, the author may not have seen the older ones.
   const hasGap = rows.some(({ followsGap }) => followsGap);
   const mustBePlain = isAsShown && !hasGap && rows.some(({ author }) => author !== reply.author);
   // Her engine drops a notice that exceeds its author's quota. She was then really shown other posts.

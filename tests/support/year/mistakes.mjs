@@ -223,61 +223,62 @@ export const MISTAKES = {
     foundBy: "one member's acts refuse nothing to another conversation",
     seed: 1,
   },
-  "a-digest-has-only-the-last-post": {
-    file: "web-client/ts/rules/display/digest.ts",
-    right: "grouped.map(({ hash }) => hash)",
-    wrong: "grouped.slice(-1).map(({ hash }) => hash)",
+  "a-context-lists-only-the-last-post": {
+    file: "web-client/ts/conversations/rules/shown.ts",
+    right: "uncertifiedOf(reached, own)",
+    wrong: "uncertifiedOf(reached, own).slice(-1)",
     foundBy: "a reply's marks say whether it stands below what its author was shown",
     seed: 1,
   },
-  "a-digest-ignores-the-order": {
-    file: "web-client/ts/rules/display/digest.ts",
-    right: '.join("")',
-    wrong: '.sort().join("")',
+  "a-reader-ignores-the-order": {
+    file: "web-client/ts/rules/display/order.ts",
+    right: "...reordering(transcript, [anchor, ...announced]),",
+    wrong: "",
     foundBy: "a reply's marks say whether it stands below what its author was shown",
     seed: 1,
   },
   "a-context-omits-the-announced-posts": {
     file: "web-client/ts/conversations/rules/shown.ts",
-    right: "rest.length > 0",
-    wrong: "false",
+    right: "return { after, announced, meanwhile: [...listed].slice(announced.length) };",
+    wrong: "return { after };",
     foundBy: "a reply's marks say whether it stands below what its author was shown",
     seed: 1,
   },
-  "a-comparison-outlasts-a-replacement": {
-    file: "web-client/ts/rules/display/order.ts",
-    right: " && commonPrefixLength(last.hashes, hashes) === hashes.length",
-    wrong: "",
+  "a-mark-outlasts-a-replacement": {
+    file: "web-client/ts/conversations/rules/row_cache.ts",
+    right: "rows.push(row);",
+    wrong:
+      "rows.push(row); if (row) row.marks = this.#last?.rows.find((old) => old?.hash === row.hash)?.marks ?? row.marks;",
     foundBy: "a reply's marks say whether it stands below what its author was shown",
     seed: 1,
   },
   "a-withheld-post-is-forgiven": {
     file: "web-client/ts/rules/display/order.ts",
-    right: 'if (found.length < total) return "missing";',
-    wrong: "if (found.length < total) return found;",
+    right: "indexes.every((index) => index !== undefined) ? indexes : undefined",
+    wrong: "indexes.filter((index) => index !== undefined)",
     foundBy: "a reply's marks say whether it stands below what its author was shown",
     seed: 1,
   },
   "a-reply-may-overtake": {
     file: "web-client/ts/rules/display/order.ts",
-    right: ", ...overtaking(transcript, index, [...shown, ...later])",
+    right: "...overtaking(transcript, index, [...announced, ...meanwhile]),",
     wrong: "",
     foundBy: "a reply's marks say whether it stands below what its author was shown",
     seed: 3,
   },
   "a-reply-may-cross": {
     file: "web-client/ts/rules/display/order.ts",
-    right: "...crossing(transcript, index, anchor, context), ",
+    right: "...crossing(transcript, index, anchor, new Set(announced)),",
     wrong: "",
     foundBy: "a reply's marks say whether it stands below what its author was shown",
     seed: 1,
   },
-  "a-dropped-notice-is-called-a-replacement": {
+  "a-crossing-is-called-a-replacement": {
     file: "web-client/ts/rules/display/order.ts",
-    right: "posts.every(({ position }) => position !== undefined)",
-    wrong: "true",
+    right: '{ kind: "crossed", first, last }',
+    wrong: '{ kind: "other-posts" }',
     foundBy: "a reply's marks say whether it stands below what its author was shown",
-    seed: 3,
+    seed: 1,
   },
   "a-view-checks-only-its-page": {
     file: "web-client/ts/conversations/loader.ts",
@@ -305,7 +306,7 @@ export const MISTAKES = {
     right: "loader.readJoinable(",
     wrong: "loader.read(",
     foundBy: "a reply's marks say whether it stands below what its author was shown",
-    seed: 40,
+    seed: 20,
   },
 };
 

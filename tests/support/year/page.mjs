@@ -108,11 +108,8 @@ export class Page {
       ...(world.time.draw(4) === 0 ? [DATA] : []),
     ];
     const { rows } = view.get();
-    const older = side.history.slice(0, rows[0]?.entry?.position);
-    const isUnread = ({ author, hash }) =>
-      author !== this.#endpoint.address && world.readMarksOf(side).get(hash) !== "read";
     const isReplaced = ({ key, hash }) => (announced.get(key) ?? hash) !== hash;
-    world.shownRows.set(name, { rows, hasUnreadAbove: older.some(isUnread), hasSeenChange: rows.some(isReplaced) });
+    world.shownRows.set(name, { rows, hasSeenChange: rows.some(isReplaced) });
     // Only her first post after a change must be marked.
     announced.clear();
     const facts = { side, isFirst: side.phase !== "stored" };
@@ -184,7 +181,7 @@ export class Page {
   /** The rows must have at least the `certified` posts. */
   #noteReading(side, certified, rows) {
     this.#world.readings.push({ page: this, side, certified, rows });
-    this.#noteGlimpse(side, rows);
+    this.#world.glimpses.push({ page: this, side, rows });
   }
 
   /** Records rows that may be gone when the checkers look. Checking every snapshot would take most of a year's time. */

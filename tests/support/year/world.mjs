@@ -36,7 +36,7 @@ export class World {
   pages = new Set();
   /** The posts whose `send` in a view has resolved, with their `name`, their author's `side`, their `hash` and the time `at`. */
   posts = [];
-  /** By the name of a post: the `rows` that its author's view had when she sent it, whether it `hasUnreadAbove` them, and `hasSeenChange` in one. */
+  /** By the name of a post: the `rows` that its author's view had when it was sent, and whether it `hasSeenChange` in one. */
   shownRows = new Map();
   /** What pages have recorded, and no checker has seen yet. */
   readings = [];
