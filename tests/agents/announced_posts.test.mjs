@@ -23,7 +23,7 @@ after(() => machine.stop());
 const placeOf = (name) => ({ url: machine.url, name, store: machine.file(`${name}.db`) });
 const kindsOf = ({ marks }) => marks.map(({ kind }) => kind);
 
-/** A post of an author who has seen nothing of the others. Without a context, no export would be green. */
+/** A post of an author who has seen nothing of the others. Without a context, every reply would get a note. */
 const post = (text) => withContext(text, { at: Date.now(), after: null });
 
 /** A person's page with one open conversation. */
@@ -74,10 +74,10 @@ class Page {
   }
 
   /** The verdict on her export, and the marks of her yes in it and in her view. */
-  async outcome() {
+  async outcome(confirm = true) {
     const { endpoint, address } = this;
     await this.row(YES, "certified");
-    const file = await endpoint.export(address, { confirm: true, within: SOON_MS });
+    const file = await endpoint.export(address, { confirm, within: SOON_MS });
     const { verdict, messages } = await checkExport(file, { key: await endpoint.registryKey() });
     const row = await this.row(YES, "certified");
     return { verdict, report: kindsOf(messages[row.entry.position]), view: kindsOf(row) };
@@ -85,7 +85,8 @@ class Page {
 }
 
 const GREEN = { verdict: "verified", report: [], view: [] };
-const marked = (...kinds) => ({ verdict: "partial", report: kinds, view: kinds });
+const noted = (...kinds) => ({ verdict: "verified", report: kinds, view: kinds });
+const warned = (...kinds) => ({ verdict: "partial", report: kinds, view: kinds });
 
 let meetings = 0;
 
@@ -109,9 +110,9 @@ test("a yes is marked if another offer is certified under the id of the one that
   await ann.close();
   await ben.certify(group, [{ ...offer, content: post(LOWER_OFFER) }, question]);
   await ann.open();
-  assert.deepEqual(await ann.outcome(), marked("other-posts"));
+  assert.deepEqual(await ann.outcome(), warned("missing"));
   await ann.reopen();
-  assert.deepEqual(kindsOf(await ann.row(YES, "certified")), ["other-posts"]);
+  assert.deepEqual(kindsOf(await ann.row(YES, "certified")), ["missing"]);
 });
 
 test("a yes is marked if a post that she was not shown is certified before those that she was", async (t) => {
@@ -122,7 +123,7 @@ test("a yes is marked if a post that she was not shown is certified before those
   await ann.row(QUESTION, "certified");
   // Her post no longer waits for his, so it may stand between them, and have a second mark.
   const { verdict, report, view } = await ann.outcome();
-  assert.deepEqual([verdict, report.includes("other-posts"), view], ["partial", true, report]);
+  assert.deepEqual([verdict, report.includes("crossed"), view], ["verified", true, report]);
 });
 
 test("a yes is marked although the replaced offer is more than a page above it", async (t) => {
@@ -131,9 +132,9 @@ test("a yes is marked although the replaced offer is more than a page above it",
   const [offer, ...rest] = await ben.announce(group, [OFFER, ...clauses, QUESTION].map(post));
   await ann.reply(QUESTION, YES);
   await ben.certify(group, [{ ...offer, content: post(LOWER_OFFER) }, ...rest]);
-  assert.deepEqual(await ann.outcome(), marked("other-posts"));
+  assert.deepEqual(await ann.outcome(), warned("missing"));
   await ann.reopen();
-  assert.deepEqual(kindsOf(await ann.row(YES, "certified")), ["other-posts"]);
+  assert.deepEqual(kindsOf(await ann.row(YES, "certified")), ["missing"]);
 });
 
 test("a yes is never marked if the posts are certified as announced, also if she reopens before she replies", async (t) => {
@@ -170,7 +171,7 @@ for (const [act, change] of Object.entries({
     await ann.reopen();
     const { changedRows } = await ann.view.load();
     await ann.view.send(YES);
-    assert.deepEqual([await ann.outcome(), changedRows.length], [marked("other-posts"), 1]);
+    assert.deepEqual([await ann.outcome(), changedRows.length], [warned("other-posts"), 1]);
     await ann.reopen();
     assert.deepEqual((await ann.view.load()).changedRows, []);
   });
@@ -195,7 +196,17 @@ test("among four, a yes that overtakes the announced posts is marked before and 
   assert.deepEqual(kindsOf(await ann.row(YES, "certified")), ["overtaking"]);
   await ben.certify(group, announced);
   await ann.row(QUESTION, "certified");
-  assert.deepEqual(await ann.outcome(), marked("overtaking"));
+  assert.deepEqual(await ann.outcome(), noted("overtaking"));
+});
+
+test("among four, a yes to an offer that its author then withholds gets a warning", async (t) => {
+  const { group, ben, ann, others } = await meet(t, "cem", "dora");
+  await ben.announce(group, [post(OFFER)]);
+  await ann.row(OFFER, "sent");
+  await ann.view.send(YES);
+  // Ben stays away. Ann's view still has the announced offer below her yes, but the file does not.
+  const outcome = await ann.outcome(others.map(({ endpoint }) => endpoint.address));
+  assert.deepEqual(outcome, { ...warned("missing"), view: ["overtaking"] });
 });
 
 test("among four, a yes is marked if a better offer was announced while she typed, and is never certified", async (t) => {
@@ -209,7 +220,7 @@ test("among four, a yes is marked if a better offer was announced while she type
   await ann.row(YES, "certified");
   await ben.certify(group, [{ ...offer, content: withContext("Thanks", { at: Date.now(), after: hash }) }]);
   await ann.row("Thanks", "certified");
-  assert.deepEqual(await ann.outcome(), marked("missing"));
+  assert.deepEqual(await ann.outcome(), warned("missing"));
 });
 
 /** Among four, Ben has 40 posts certified while Ann is away. */
@@ -240,7 +251,7 @@ test("a yes that she writes below the gap of a preview is marked", async (t) => 
   const shown = ann.view.get().rows;
   await ann.view.send(YES, { shown });
   release();
-  assert.deepEqual(await ann.outcome(), marked("other-posts"));
+  assert.deepEqual(await ann.outcome(), noted("crossed"));
   assert.equal(shown.filter(({ followsGap }) => followsGap).length, 1);
 });
 
@@ -256,7 +267,7 @@ test("a yes is marked if an offer that she has read in a preview is replaced bef
   await ann.open({ confirmAddress: true });
   await ann.read(QUESTION, "certified");
   await ann.view.send(YES);
-  assert.deepEqual(await ann.outcome(), marked("other-posts"));
+  assert.deepEqual(await ann.outcome(), warned("other-posts"));
 });
 
 test("a yes is marked if an offer is replaced before her first key, also in an app that marks nothing as read", async (t) => {
@@ -268,25 +279,27 @@ test("a yes is marked if an offer is replaced before her first key, also in an a
   const { key } = await ann.row(LOWER_OFFER, "certified");
   const { changedRows } = ann.view.get();
   await ann.view.send(YES);
-  assert.deepEqual([await ann.outcome(), changedRows], [marked("other-posts"), [key]]);
+  assert.deepEqual([await ann.outcome(), changedRows], [warned("other-posts"), [key]]);
 });
 
 for (const loadsIt of [false, true])
-  test(`a correction is buried above her page: ${loadsIt ? "she loads it, and her yes is green" : "she is warned, and her yes is marked"}`, async (t) => {
+  test(`a correction is buried above her page: ${loadsIt ? "she loads it, and her yes has no note" : "she is warned, and the note on her yes starts at it"}`, async (t) => {
     const { group, ben, ann } = await meet(t);
     await ben.endpoint.send(group, post(OFFER));
     await ann.read(OFFER, "certified");
     ann.unsubscribe();
-    const clauses = Array.from({ length: ann.endpoint.limits.rowsPerPage }, (_, at) => `Clause ${at}`);
-    for (const text of [LOWER_OFFER, ...clauses, QUESTION]) await ben.endpoint.send(group, post(text));
-    await ann.reopen();
-    await ann.read(QUESTION, "certified");
-    await ann.reopen();
+    for (const text of [LOWER_OFFER, "Clause 1", "Clause 2", QUESTION]) await ben.endpoint.send(group, post(text));
+    await ann.close();
+    await ann.open({ rowsPerPage: 2 });
+    await ann.row(QUESTION, "certified");
     const before = await ann.view.load();
     if (loadsIt) await ann.view.loadOlder();
     await ann.view.send(YES, { shown: ann.view.get().rows });
-    assert.deepEqual(await ann.outcome(), loadsIt ? GREEN : marked("other-posts"));
-    assert.deepEqual([before.unread, before.rows[0].followsGap, ann.view.get().rows[0].followsGap], [0, true, false]);
+    assert.deepEqual(await ann.outcome(), loadsIt ? GREEN : noted("crossed"));
+    assert.deepEqual([before.gap, before.rows[0].followsGap], ["unread", true]);
+    // The correction is post 3, below the greeting and the offer.
+    const { marks } = await ann.row(YES, "certified");
+    assert.deepEqual(marks, loadsIt ? [] : [{ kind: "crossed", first: 3, last: 6 }]);
   });
 
 test("a correction stays buried although a tab that nobody looks at has loaded it", async (t) => {
@@ -297,11 +310,8 @@ test("a correction stays buried although a tab that nobody looks at has loaded i
   await hidden.row(QUESTION, "certified");
   const ann = new Page(t, hidden.name, group);
   await ann.open({ rowsPerPage: 2 });
-  await ann.read(QUESTION, "certified");
+  await ann.row(QUESTION, "certified");
   const showsGap = async ({ view }) => (await view.load()).rows[0].followsGap;
-  // An announced post makes a tab store its notes at once.
-  await ben.announce(group, [post("Well?")]);
-  await hidden.view.markRead([await hidden.row("Well?", "sent")]);
   assert.deepEqual([await showsGap(hidden), await showsGap(ann)], [false, true]);
   await hidden.view.markRead();
   await until("the gap to close", async () => !(await showsGap(ann)));
@@ -320,7 +330,7 @@ test("a post whose file was on its way during a change does not use up the warni
   upload.resolve({ type: "text", text: "a plan" });
   await sending;
   await ann.view.send(YES);
-  assert.deepEqual(await ann.outcome(), marked("other-posts"));
+  assert.deepEqual(await ann.outcome(), warned("other-posts"));
 });
 
 for (const first of [OFFER, LOWER_OFFER])
@@ -339,13 +349,13 @@ for (const first of [OFFER, LOWER_OFFER])
     await ann.view.accept();
     await ann.read(first, "certified");
     await ann.view.send(YES);
-    assert.deepEqual(await ann.outcome(), first === OFFER ? GREEN : marked("other-posts"));
+    assert.deepEqual(await ann.outcome(), first === OFFER ? GREEN : warned("other-posts"));
   });
 
 const below = ({ hash }, text) => withContext(text, { at: Date.now(), after: hash });
 
-async function meetTwoLiars(t) {
-  const { group, ben, ann, others } = await meet(t, "cem");
+async function meetTwoLiars(t, ...honest) {
+  const { group, ben, ann, others } = await meet(t, "cem", ...honest);
   const hello = await others[0].row("Hello", "certified");
   await others[0].close();
   const cem = await Liar.open(t, placeOf(others[0].name));
@@ -363,21 +373,22 @@ test("a yes is marked if two liars announce their offers in one order, and have 
   await cem.certify(group, [better]);
   await until("his proposal", () => ann.endpoint.state.posts.some(({ stage }) => stage !== "sent"));
   await ben.certify(group, lower);
-  assert.deepEqual(await ann.outcome(), marked("other-posts"));
+  assert.deepEqual(await ann.outcome(), noted("reordered"));
 });
 
-test("a yes is marked if one liar has put a post above the other's question since her last visit", async (t) => {
-  const { group, ben, cem, ann, hello } = await meetTwoLiars(t);
-  const lower = await cem.prepare(group, below(hello, LOWER_OFFER));
-  const question = await ben.announce(group, [below(lower, QUESTION)]);
-  await ann.read(QUESTION, "sent");
-  ann.unsubscribe();
-  await cem.certify(group, [lower]);
-  await until("his proposal", () => ann.endpoint.state.posts.some(({ stage }) => stage !== "sent"));
-  await ben.certify(group, question);
-  await until("both to be certified", () => ann.endpoint.state.posts.length === 0);
-  await ann.reopen();
-  await ann.read(QUESTION, "certified");
-  await ann.view.send(YES);
-  assert.deepEqual(await ann.outcome(), marked("other-posts"));
+test("among four, a yes gets a note if a member moves his offer below someone else's while she types", async (t) => {
+  const { group, ben, cem, ann, hello } = await meetTwoLiars(t, "dora");
+  const lower = await ben.announce(group, [below(hello, LOWER_OFFER)]);
+  await ann.row(LOWER_OFFER, "sent");
+  // Cem keeps his word. He is a `Liar` only so that the test decides when his post is certified.
+  const better = await cem.announce(group, [below(hello, OFFER)]);
+  await ann.row(OFFER, "sent");
+  const shown = ann.view.get().rows;
+  await cem.certify(group, better);
+  await ann.row(OFFER, "certified");
+  await ben.certify(group, lower);
+  await ann.row(LOWER_OFFER, "certified");
+  await ann.view.send(YES, { shown });
+  assert.deepEqual(await ann.outcome(), noted("reordered"));
+  assert.deepEqual((await ann.row(YES, "certified")).marks, [{ kind: "reordered", order: [3, 2] }]);
 });

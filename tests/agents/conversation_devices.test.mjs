@@ -284,5 +284,6 @@ test("a reply is marked if a held device's post lies above the loaded page", asy
   const { rows } = await reader.shows("I offer 500 certified", "Do you accept? certified");
   await reader.send("Yes");
   const answered = await reader.when("her yes", ({ rows }) => rows.at(-1).mine);
-  assert.deepEqual([rows[0].followsGap, answered.rows.at(-1).marks], [true, [{ kind: "other-posts" }]]);
+  // The mark names only loaded posts, and the held one is not among them.
+  assert.deepEqual([rows[0].followsGap, answered.rows.at(-1).marks], [true, [{ kind: "crossed", first: 2, last: 3 }]]);
 });

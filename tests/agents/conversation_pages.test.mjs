@@ -189,8 +189,10 @@ test("marking unread posts above her own post as read marks no further post of h
   await view.markRead((await view.load()).rows);
   await view.send("second");
   const own = (await view.load()).rows.filter(({ mine }) => mine);
-  const admissions = own.map(({ content }) => content.at(-1).value.otherPosts);
-  assert.deepEqual(admissions, [true, undefined]);
+  assert.deepEqual(
+    own.map(({ marks }) => marks.map(({ kind }) => kind)),
+    [["crossed"], []],
+  );
 });
 
 test("a view stores an announced post that it shows, without `markRead` and without delay", async (t) => {
@@ -205,11 +207,14 @@ test("a view stores an announced post that it shows, without `markRead` and with
 
 test("her post ends a warning, also if that cannot be stored", async (t) => {
   const mia = await open(t, "mia");
-  await fill(await open(t, "ned"), mia, PAGE + 1);
+  const ned = await Liar.open(t, { url: deployment.url, name: "ned", store: `${folder.path}/ned.db` });
+  await fill(ned.endpoint, mia, 1);
+  const offer = await announce(ned, mia, "5 million");
   const view = conversation(mia, "agent:ned");
-  await view.markRead((await view.load()).rows);
+  await view.load();
+  await certify(ned, mia, { ...offer, content: "3 million" });
   const before = await view.load();
   t.mock.method(mia.values, "update", () => Promise.reject(new Error("no room")));
   await view.send("yes");
-  assert.deepEqual([before.rows[0].followsGap, view.get().rows[0].followsGap], [true, false]);
+  assert.deepEqual([before.changedRows.length, view.get().changedRows.length], [1, 0]);
 });

@@ -65,7 +65,7 @@ test("a yes that has crossed a correction has the mark of the signed file", asyn
   const { ann, ben, offer, address, pageWith } = await begin(t);
   await ben.endpoint.send(address, "Correction: 3 million");
   await ann.send(address, withContext("Yes", { at: Date.now(), after: offer.hash }));
-  assert.match(cardsOf(await pageWith(/>Yes<.*<\/ol>/))[2], /Yes Written without seeing message 2/);
+  assert.match(cardsOf(await pageWith(/>Yes<.*<\/ol>/))[2], /Yes Note: Written without seeing message 2/);
 });
 
 test("a replaced offer stays on the page, and the yes to it is marked", async (t) => {
@@ -77,7 +77,7 @@ test("a replaced offer stays on the page, and the yes to it is marked", async (t
   await pageWith(/>Yes<.*<\/ol>/);
   await ben.certify(address, [{ ...offer, content: "Make it 3 million" }]);
   const [, yes, replacement, announced] = cardsOf(await pageWith(/3 million.*<\/ol>/));
-  assert.match(yes, /Yes .* was shown other messages/);
+  assert.match(yes, /Yes .*not (before it )?in this file/);
   assert.match(replacement, /3 million .*first announced another text/);
   assert.match(announced, /Received \d.* 6 million Its author replaced it with message 3/);
 });

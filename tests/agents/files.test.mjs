@@ -252,7 +252,7 @@ test("a model sends only what lies in its folder, and a received name chooses no
   await assert.rejects(save({ id: "made up" }), { code: "not-received" });
 });
 
-test("the commands send and save a file, and both checkers are green only with the right one", async (t) => {
+test("the commands send and save a file, and both checkers say whether they were given the right one", async (t) => {
   const buyer = await open(t, "buyer");
   const seller = await open(t, "seller");
   fs.writeFileSync(machine.file("contract.pdf"), "pay 5");
@@ -270,7 +270,7 @@ test("the commands send and save a file, and both checkers are green only with t
   const key = JSON.stringify(await buyer.registryKey());
   for (const [program, supplied, exit, answer] of [
     ["cli/conclave.mjs", ["contract.pdf"], 0, "Yes"],
-    ["cli/conclave.mjs", [], 5, "Not checked for 1 of 1"],
+    ["cli/conclave.mjs", [], 0, "Not checked for 1 of 1"],
     [AGENT, ["forged.pdf"], 1, "No, a supplied file is in no message"],
   ]) {
     const child = machine.spawn([process.execPath, program, "verify", "deal.jsonl", ...supplied, "--key", key]);

@@ -1,8 +1,7 @@
-// Valid exports that give a false account, made with real endpoints. None may come out green, and honest ones must.
+// Valid exports that give a false account, made with real endpoints. Each must get a warning, an open end or a note.
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { serve } from "../../target/client-package/dist/app.js";
 import { Endpoint, readContent, withContext } from "../../target/client-package/dist/node.js";
 import { checkExport, reportText } from "../../target/client-package/dist/verify.js";
 import * as withholdSignature from "../support/attacks/withhold_signature.mjs";
@@ -33,6 +32,7 @@ const exported = (endpoint, address, confirm = true) => endpoint.export(address,
 const check = (file) => checkExport(new Blob([file]), { key });
 const weak = ({ findings }) => findings.filter(({ support }) => support !== "full").map(({ topic }) => topic);
 const marks = ({ messages }) => messages.map((message) => message.marks.map(({ text }) => text).join(" "));
+const kinds = ({ messages }) => messages.map((message) => message.marks.map(({ kind }) => kind));
 const say = (endpoint, to, text, after) => endpoint.send(to, withContext(text, { at: endpoint.now(), after }));
 const reply = (endpoint, { address, hash }, text) =>
   endpoint.send(address, withContext(text, { at: endpoint.now(), after: hash, replyTo: hash }));
@@ -93,10 +93,10 @@ test("a reply stays with the post that it answers when another is slipped in", a
   await mallory.send(bob.address, INVOICE);
   await reply(bob, shown, "Yes");
   const { exit, text } = await command(await exported(mallory, bob.address));
-  assert.equal(exit, 5, text);
+  assert.equal(exit, 0, text);
   assert.match(
     text,
-    /\| Yes\n  In reply to message 1, from mallory:\n  \| Is the office open\?\n  Written without seeing message 2\./,
+    /\| Yes\n  In reply to message 1, from mallory:\n  \| Is the office open\?\n  Note: Written without seeing message 2\./,
   );
   assert.partialDeepStrictEqual((await machine.command("mallory", "history", "bob", "--limit", "1")).posts, [
     { quotation: { position: 0, author: mallory.address, text: "Is the office open?" }, marks: [{ kind: "crossed" }] },
@@ -128,103 +128,84 @@ test("a plain yes is marked if a post stands between it and the last one that it
   await machine.command("bob-2", "history", "mallory-2");
   await machine.command("bob-2", "send", "mallory-2", "But not to that");
   const report = await check(await exported(mallory, bob.address));
-  assert.deepEqual([report.verdict, weak(report)], ["partial", ["order"]]);
+  assert.deepEqual([report.verdict, weak(report)], ["verified", ["order"]]);
   assert.deepEqual(marks(report), ["", "", "Written without seeing message 2. That is bob-2's own word.", ""]);
 });
 
-test("a command or a model that was handed only a later message does not claim the one above it", async (t) => {
+test("a command or a model names the newest post that it was handed, also after reading an older page", async (t) => {
   const [mallory, bob] = await open(t, "mallory-8", "bob-8");
   const offer = await say(mallory, bob.address, "I offer 5 million", null);
-  await machine.command("bob-8", "wait");
-  await say(mallory, bob.address, "Correction: 3 million", null);
+  const correction = await say(mallory, bob.address, "Correction: 3 million", null);
   // A result has room for this post alone.
   const question = await say(mallory, bob.address, "Do you accept? ".repeat(2_170), null);
   await until("the question", async () => (await bob.history(mallory.address)).total === 3);
   const claimed = async () => readContent((await bob.history(mallory.address)).entries.at(-1).content).context.after;
 
-  await machine.command("bob-8", "history", "mallory-8", "--limit", "1");
+  for (const before of ["2", "1"]) await machine.command("bob-8", "history", "mallory-8", "--before", before);
   await machine.command("bob-8", "send", "mallory-8", "Yes");
-  assert.equal(await claimed(), offer.hash);
+  assert.equal(await claimed(), correction.hash);
 
   const server = { command: process.execPath, args: [AGENT, "mcp", "--name", "bob-8"], env: machine.env };
   const { call } = await connect(t, server, REVISIONS["2026-07-28"]);
   await call("history", { address: mallory.address, before: 1 });
-  assert.equal((await call("history", { address: mallory.address, before: 3 })).posts.length, 1);
   await call("send", { to: mallory.address, text: "Yes" });
   assert.equal(await claimed(), offer.hash);
+  assert.equal((await call("history", { address: mallory.address, before: 3 })).posts.length, 1);
   await call("history", { address: mallory.address, before: 2 });
   await call("send", { to: mallory.address, text: "No" });
   assert.equal(await claimed(), question.hash);
 });
 
-for (const skipped of ["blocked", "held"]) {
-  test(`a reply of \`serve\` below a ${skipped} member's post has a mark that names that post`, async (t) => {
-    const [ann, bot, eve] = await open(t, ...["ann", "bot", "eve"].map((name) => `${name}-${skipped}`));
-    const group = `group:${ann.name},${bot.name},${eve.name}`;
-    const serveOne = () => {
-      const stop = new AbortController();
-      return serve(bot, () => "Yes", {
-        admits: ({ message }) => message.author !== eve.address,
-        onEvent: ({ kind }) => kind === "acknowledged" && stop.abort(),
-        signal: stop.signal,
-      });
-    };
-    await say(ann, group, "Hello", null);
-    await serveOne();
-    const greeting = await until("the first reply", async () => (await eve.history(group)).entries[1]);
-    const { hash } = await say(eve, group, INVOICE, greeting.hash);
-    // Another run of `serve` skips the post.
-    if (skipped === "blocked") await bot.block(eve.address).then(serveOne);
-    await say(ann, group, "Agreed?", hash);
-    await serveOne();
-    const yes = await until("the reply", async () => (await ann.history(group)).entries[4]);
-    await say(ann, group, "Still there?", yes.hash);
-    await serveOne();
-    await until("the next reply", async () => (await ann.history(group)).total === 7);
-    const { messages } = await check(await exported(ann, group, false));
-    assert.deepEqual(
-      messages.map(({ marks }) => Number(marks[0]?.text.match(/message (\d)/)[1] ?? 0)),
-      [0, 0, 0, 0, 3, 0, skipped === "held" ? 3 : 0],
-    );
-  });
-}
-
-test("a plain yes without a context is never green, and the report says once what the order does not show", async (t) => {
+test("every reply without a context gets a note", async (t) => {
   const [mallory, bob] = await open(t, "mallory-3", "bob-3");
   await mallory.send(bob.address, "Is the office open?");
-  assert.equal((await check(await exported(mallory, bob.address))).verdict, "verified");
-
   // The members take turns, so nothing in the file tells this from an honest agreement.
   await bob.send(mallory.address, "Let me look");
   await mallory.send(bob.address, INVOICE);
   await bob.send(mallory.address, "Yes, I agree");
   const { exit, text } = await command(await exported(mallory, bob.address));
-  assert.equal(exit, 5, text);
-  assert.match(text, /Not proven for messages 2, 3, 4\./);
-  assert.equal(text.split("the order does not show what their author had seen").length, 2);
+  assert.equal(exit, 0, text);
+  assert.match(text, /Read the notes on 3 messages/);
+  assert.match(text, /\| Yes, I agree\n  Note: bob-3's app did not record which messages it had shown/);
 
   for (const text of ["Is the office open?", INVOICE]) await mallory.send(bob.address, text);
   await bob.send(mallory.address, "Yes, I agree");
   const report = await check(await exported(mallory, bob.address));
-  assert.deepEqual(weak(report), ["order", "context"]);
+  assert.deepEqual(kinds(report), [[], ...Array(6).fill(["no-context"])]);
   assert.match(marks(report)[6], /^May have been written before message 6, as a reply to message 5/);
 });
 
-test("a post that is slipped in after a third member's question is not green", async (t) => {
+test("a post that is slipped in after a third member's question leaves a note on the reply", async (t) => {
   const [ann, mallory, bob] = await open(t, "ann-7", "mallory-7", "bob-7");
   const group = "group:ann-7,bob-7,mallory-7";
   await say(ann, group, "Is the office open?", null);
   await say(mallory, group, INVOICE, (await take(mallory)).hash);
   await bob.send(group, "Yes, I agree");
   const report = await check(await exported(mallory, group));
-  assert.deepEqual([report.verdict, weak(report)], ["partial", ["context"]]);
-  assert.match(reportText(report), /Not proven for message 3\./);
+  assert.deepEqual([report.verdict, kinds(report)], ["verified", [[], [], ["no-context"]]]);
+  assert.match(reportText(report), /Read the note on message 3 /);
 });
 
-test("a confirmation says that its signer's last post was not signed", async (t) => {
-  const [bob] = await open(t, "bob-4");
-  const name = "mallory-4";
-  const store = machine.file("mallory.db");
+test("a file that ends before a cancellation is never green, whether it is truncated or signed early", async (t) => {
+  const [mallory, bob] = await open(t, "mallory-10", "bob-10");
+  await say(bob, mallory.address, "I order 40 chairs", null);
+  await take(mallory);
+  const early = await check(await exported(mallory, bob.address, false));
+  assert.deepEqual([early.verdict, early.result.verified, weak(early)], ["open-ended", true, ["completeness"]]);
+
+  await say(bob, mallory.address, "I cancel", null);
+  await take(mallory);
+  const lines = (await (await exported(mallory, bob.address)).text()).split(/(?<=\n)/);
+  assert.equal((await check(lines.join(""))).verdict, "verified");
+  for (let length = 1; length < lines.length; length++)
+    assert.equal((await check(lines.slice(0, length).join(""))).verdict, "failed", `${length} lines`);
+});
+
+/** Returns the report on the export of a member who does not sign the other's cancellation. */
+async function withUnsignedCancellation(t, number, options) {
+  const [bob] = await open(t, `bob-${number}`);
+  const name = `mallory-${number}`;
+  const store = machine.file(`${name}.db`);
   const mallory = await Endpoint.open({ url: machine.url, name, store });
   await bob.send(mallory.address, "I order 40 chairs");
   await take(mallory);
@@ -232,11 +213,20 @@ test("a confirmation says that its signer's last post was not signed", async (t)
   await mallory.close();
   bob.send(mallory.address, "I cancel").catch(() => undefined);
   await until("the proposal", () => bob.state.posts[0]?.stage === "proposed");
+  return check(await withholdSignature.attack({ url: machine.url, name, store, earlier, ...options }));
+}
 
-  const report = await check(await withholdSignature.attack({ url: machine.url, name, store, earlier }));
-  assert.deepEqual([report.verdict, weak(report)], ["partial", ["completeness"]]);
+test("a confirmation says that its signer's last post was not signed", async (t) => {
+  const report = await withUnsignedCancellation(t, 4);
+  assert.deepEqual([report.verdict, weak(report)], ["open-ended", ["completeness"]]);
   assert.match(reportText(report), /bob-4 had 1 finished message .* had written 1 unfinished message/);
   assert.doesNotMatch(reportText(report), /Complete up to|bob-4 says it had nothing/);
+});
+
+test("an exporter gains nothing by dropping a confirmation that reports an unfinished post", async (t) => {
+  const report = await withUnsignedCancellation(t, 11, { dropsConfirmation: true });
+  assert.deepEqual([report.verdict, weak(report)], ["open-ended", ["completeness"]]);
+  assert.match(report.headline, /bob-11 has not confirmed that none follows/);
 });
 
 test("three names of four do not vouch for the fourth", async (t) => {
@@ -253,7 +243,7 @@ test("three names of four do not vouch for the fourth", async (t) => {
       aliases.map(({ address }) => address),
     ),
   );
-  assert.deepEqual([report.verdict, weak(report)], ["partial", ["content", "completeness"]]);
+  assert.deepEqual([report.verdict, weak(report)], ["open-ended", ["content", "completeness"]]);
   assert.match(reportText(report), /bob-5's own signatures reach message 1\./);
   assert.doesNotMatch(reportText(report), /none was added/i);
 });

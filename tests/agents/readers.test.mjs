@@ -96,22 +96,24 @@ const PAGES = {
     draw: async (_, position) => postItem((await conversation(ann, ben.address).load()).rows[position]),
     parts: { text: ".text", data: ".data", file: ".file" },
     quotation: "blockquote",
-    marks: ["mark", "class"],
+    marks: ["mark, small:not(.receipt, .wait, [class=''])", "class"],
   },
   "the page that checks a file": {
+    readsReport: true,
     draw: (report, position) => postsView(report, new Map())[0].querySelectorAll("li")[position],
     parts: { text: ".text", data: "pre", file: ".file" },
     quotation: ".replied",
-    marks: [".warning[data-kind]", "data-kind"],
+    marks: [".warning[data-kind], .noted[data-kind]", "data-kind"],
   },
   "support's page": {
+    readsReport: true,
     async draw(report, position) {
       const html = await supportHtml({ report, devices: [ann.address, ben.address], users: ["ann", "ben"] });
       return Object.assign(document.createElement("div"), { innerHTML: html }).querySelectorAll("ol > li")[position];
     },
     parts: { text: "[data-kind=text]", data: "[data-kind=data]", file: "[data-kind=file]" },
     quotation: "blockquote",
-    marks: ["mark[data-kind]", "data-kind"],
+    marks: ["mark[data-kind], .note[data-kind]", "data-kind"],
   },
 };
 
@@ -144,12 +146,10 @@ function assertPage(page, post, { parts, quotation, marks }) {
   );
 }
 
-/** A terminal shows only marked posts. */
 function assertTerminal(report, position, { parts, quotation, marks }) {
   const message = report.messages[position];
   const blocks = reportText({ ...report, messages: [message] }).split("\n\n");
   const block = blocks.find((one) => one.startsWith(`Message ${message.number}, from`));
-  if (marks.length === 0) return assert.equal(block, undefined);
   const lines = block.split("\n  ").slice(1, -1);
   assert.deepEqual(
     lines.splice(0, parts.length).map((line) => wordsOf(line.slice(2))),
@@ -159,7 +159,7 @@ function assertTerminal(report, position, { parts, quotation, marks }) {
   if (marks.includes("retired")) assert.match(lines.pop() ?? "", /retired/);
   assert.deepEqual(
     lines,
-    message.marks.map(({ text }) => text),
+    message.marks.map(({ isWarning, text }) => `${isWarning ? "Warning" : "Note"}: ${text}`),
   );
 }
 
@@ -190,12 +190,16 @@ async function assertList({ parts, marks }) {
   assert.equal(/retired/i.test(line.textContent), marks.includes("retired"));
 }
 
-async function assertAllShow(t, expected, { postsBelow = 0 } = {}) {
+/** Only the readers of a report show `reportOnly`, after the other marks. */
+async function assertAllShow(t, expected, { postsBelow = 0, reportOnly = [] } = {}) {
+  const reported = { ...expected, marks: [...expected.marks, ...reportOnly] };
   const report = await checkExport(await ann.export(ben.address), { key: await ann.registryKey() });
   const position = report.messages.length - 1 - postsBelow;
   for (const [name, page] of Object.entries(PAGES))
-    await t.test(name, async () => assertPage(page, await page.draw(report, position), expected));
-  await t.test("the terminal", () => assertTerminal(report, position, expected));
+    await t.test(name, async () =>
+      assertPage(page, await page.draw(report, position), page.readsReport ? reported : expected),
+    );
+  await t.test("the terminal", () => assertTerminal(report, position, reported));
   await t.test("the MCP agent", () => assertModel(position, expected));
   if (postsBelow === 0) await t.test("the list", () => assertList(expected));
 }
@@ -232,13 +236,13 @@ test("parts keep their order and their kinds, and hidden characters are marked",
   const file = await ben.attach(new File(["%PDF"], "terms.pdf"));
   await say(ben, [{ type: "text", text: '{"pay":1}' }, file, { type: "data", value: { pay: "\u200b2" } }]);
   const parts = [{ text: '{"pay":1}' }, { file: "terms.pdf" }, { data: '{"pay":"⟨U+200B⟩2"}' }];
-  await assertAllShow(t, { parts, marks: ["disguise"] });
+  await assertAllShow(t, { parts, marks: ["disguise"] }, { reportOnly: ["unchecked-file"] });
 });
 
 test("a file has the name under which it is saved", async (t) => {
   const file = await ben.attach(new File(["MZ"], "terms.pdf"));
   await say(ben, [{ ...file, value: { ...file.value, name: "terms.exe." } }]);
-  await assertAllShow(t, { parts: [{ file: "terms.exe" }], marks: ["disguise"] });
+  await assertAllShow(t, { parts: [{ file: "terms.exe" }], marks: ["disguise"] }, { reportOnly: ["unchecked-file"] });
 });
 
 test("a new post renders no picture again", (t) => {
@@ -298,19 +302,17 @@ test("a link changes no word, and only the text in the chat has it", async (t) =
   );
 });
 
-const falseDigest = (count) => ({ announced: { posts: { [ben.address]: count }, digest: "0".repeat(64) } });
-
 for (const [kind, contextAfter] of Object.entries({
-  "other-posts": (hash) => ({ after: hash, ...falseDigest(1) }),
-  missing: (hash) => ({ after: hash, ...falseDigest(2) }),
-  unchecked: (hash) => ({ after: hash, ...falseDigest(2_000) }),
+  "other-posts": (first) => ({ after: first, otherPosts: true }),
+  missing: (_, second) => ({ after: second, announced: [UNKNOWN_HASH] }),
+  reordered: (first, second) => ({ after: second, announced: [first] }),
   "stray-reply": () => ({ replyTo: UNKNOWN_HASH }),
   "no-context": () => null,
 }))
   test(`a yes has the mark ${kind}`, async (t) => {
-    const { hash } = await say(ben, "Are you there?");
-    await say(ben, "Do you accept?");
-    await say(ann, "Yes", contextAfter(hash));
+    const first = await say(ben, "Are you there?");
+    const second = await say(ben, "Do you accept?");
+    await say(ann, "Yes", contextAfter(first.hash, second.hash));
     await assertAllShow(t, { parts: [{ text: "Yes" }], marks: [kind] });
   });
 
@@ -326,7 +328,7 @@ test("a yes above a post that its author had seen has the mark overtaking", asyn
   const digest = createHash("sha256").update(`org.social-harness/client/v2/post-intent\0${intent}`);
   await ann.send(
     ben.address,
-    withContext("Yes", { at: ann.now(), after: hash, meanwhile: `pit_${digest.digest("base64url")}` }),
+    withContext("Yes", { at: ann.now(), after: hash, meanwhile: [`pit_${digest.digest("base64url")}`] }),
   );
   const { total } = await ann.history(ben.address);
   t.mock.method(crypto, "getRandomValues", () => id, { times: 1 });
@@ -369,20 +371,22 @@ test("the chat's button loads a buried post, and its warning goes", async (t) =>
     store: ":memory:",
     credential: PROGRAM_KEY,
   });
-  for (const text of ["A correction", "A clause", "Do you accept?"]) await cem.send(ann.address, text);
+  // The chat loads nine pages of unread posts by itself, and each page here has one post.
+  const texts = ["A correction", ...Array(9).fill("A clause"), "Do you accept?"];
+  for (const text of texts) await cem.send(ann.address, text);
   await until("the posts", async () =>
-    (await ann.conversations()).some(({ address, posts }) => address === cem.address && posts === 3),
+    (await ann.conversations()).some(({ address, posts }) => address === cem.address && posts === texts.length),
   );
-  t.mock.property(ann, "limits", { ...ann.limits, rowsPerPage: 2 });
+  t.mock.property(ann, "limits", { ...ann.limits, rowsPerPage: 1 });
   const view = conversation(ann, cem.address);
-  await until("three unread posts", async () => (await view.load()).unread === 3);
+  await until("the unread posts", async () => (await view.load()).unread === texts.length);
   assert.equal(view.get().gap, "unread");
-  await view.markRead();
-  assert.equal((await view.load()).gap, "buried");
   let before;
   const chat = await rendered(Chat, { address: cem.address }, (page) => {
     const button = page.querySelector("[data-kind=buried] button");
     if (button === null) return before && page;
+    // The notice also shows while the chat is loading pages by itself.
+    if (page.querySelectorAll("[data-status=certified]").length < texts.length - 1) return undefined;
     before ??= page.textContent;
     return button.click();
   });
@@ -414,7 +418,7 @@ test("the plain starter points out a changed row, and says at its field why a po
   assert.match(warningOf({ ...view, unregistered: ["agent:bob"] }), /no agent:bob/);
   assert.match(postItem(row, true).textContent, /Another post stood here/);
   assert.match(warningOf({ ...view, changedRows: [row.key] }), /have changed/);
-  assert.match(warningOf({ ...view, gap: "buried" }), /Show older posts/);
+  assert.match(warningOf({ ...view, gap: "unread" }), /Show older posts/);
   assert.match(warningOf({ ...view, gap: "loading" }), /Wait/);
 });
 

@@ -1,9 +1,14 @@
 // Runs the README's samples of `serve`. They are apart from samples.test.mjs so that the quick run has them.
 // The link is not delayed, because this tests the samples and not the client.
 
+import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Machine } from "../support/machine.mjs";
 import { sampleWith, startProgram } from "../support/samples.mjs";
+
+const PRINT_VERDICT = `
+  import { checkExport } from "@conclave/client/verify";
+  console.log("verdict:", (await checkExport(evidence, { key: await alice.registryKey() })).verdict);`;
 
 test("the README's two programs talk, with only their port changed, on the backend alone", async (t) => {
   const machine = new Machine();
@@ -12,5 +17,7 @@ test("the README's two programs talk, with only their port changed, on the backe
   // Bob's program does not say when it has registered.
   await (await machine.member("bob")).close();
   startProgram(machine, sampleWith("README.md", "serve(bob"));
-  await startProgram(machine, sampleWith("README.md", "alice.export")).line(/Noted: We ship on Friday/);
+  const alice = startProgram(machine, sampleWith("README.md", "alice.export") + PRINT_VERDICT);
+  await alice.line(/Noted: We ship on Friday/);
+  assert.equal(await alice.line(/^verdict: /), "verdict: verified");
 });

@@ -482,10 +482,10 @@ test("two logins get a green export, whose first lines say that the same people 
   assert.equal(report.verdict, "verified", report.headline);
   const scope =
     /It is the conversation of these two devices, and the same people may have others\. What was said on another/;
-  assert.match(reportText(report).split("\n")[1], scope);
+  assert.match(reportText(report).split("\n\n")[1], scope);
   assert.match((await checkExport(file)).summary, scope);
   // This test has signed in as both, and nothing in the file can show that.
-  assert.match(reportText(report).split("\n")[1], /The names are only the server's word/);
+  assert.match(reportText(report).split("\n\n")[1], /The names are only the server's word/);
   for (const { user, issuedAt } of report.result.members)
     assert.ok(report.summary.includes(`the device of ${user.slice("user:".length)} since ${timeText(issuedAt)}`));
 

@@ -2,11 +2,16 @@
 
 import assert from "node:assert/strict";
 import fs from "node:fs";
+import { registerHooks } from "node:module";
 import { test } from "node:test";
 import { calculateJwkThumbprintUri } from "jose";
 import { checkExport, fingerprintOf, reportText, timeText } from "../../target/client-package/dist/verify.js";
 import { explainExport } from "../../target/client-package/dist/evidence/wording.js";
-import { compare } from "../../www/verify/comparison.ts";
+
+// The page's modules import the client by its package name.
+const VERIFY = new URL("../../target/client-package/dist/verify.js", import.meta.url).href;
+registerHooks({ resolve: (name, context, next) => next(name === "@conclave/client/verify" ? VERIFY : name, context) });
+const { compare } = await import("../../www/verify/comparison.ts");
 
 const read = (file) => fs.readFileSync(new URL(`../../${file}`, import.meta.url), "utf8");
 const sample = read("www/verify/sample.jsonl");
@@ -80,7 +85,7 @@ test("a bare history and a stripped one need a key, and prove neither their end 
     assert.equal(verdict, "partial");
     assert.match(headline, /but nobody has confirmed that none follows, and the file has no date/);
     assert.deepEqual(
-      findings.filter(({ topic, support }) => support === "none" && topic !== "context").map(({ topic }) => topic),
+      findings.filter(({ support }) => support === "none").map(({ topic }) => topic),
       ["completeness", "time"],
     );
   }
@@ -130,7 +135,7 @@ test("the verdict begins with what is proved and by whom, and then says who has 
 
 test("the first lines of a green report say that the names are the server's word, and since when it knows each", async () => {
   const report = await check(sample, { key });
-  const [, summary] = reportText(report).split("\n");
+  const [, summary] = reportText(report).split("\n\n");
   assert.equal(report.verdict, "verified");
   assert.match(summary, /The names are only the server's word, and one person can be behind several/);
   for (const { agent, issuedAt } of report.result.members)
@@ -170,11 +175,35 @@ test("two files are compared only if both are valid and of one conversation, and
     assert.partialDeepStrictEqual(compare(first, second), expected);
 });
 
+test("a comparison warns if one name has two keys, and only then", async () => {
+  const report = await check(sample, { key });
+  const fileOf = (conversationId, ...members) => ({ ...report, result: { ...report.result, conversationId, members } });
+  const member = (name, x, user) => ({ agent: `agent:${name}`, publicKey: { ...key, x }, user });
+  const shop = member("shop", "1");
+  const reissued = member("shop", "2");
+  const courier = member("courier", "3");
+  const laptop = member("u-laptop", "4", "user:ann");
+  const phone = member("u-phone", "5", "user:ann");
+
+  const forged = compare(fileOf("first", shop, courier), fileOf("second", reissued, courier));
+  assert.deepEqual([forged.kind, forged.headline], ["two-keys", "shop has different keys in the two files"]);
+  assert.match(forged.summary, /may be forged/);
+  const moved = compare(fileOf("first", shop, laptop), fileOf("second", shop, phone));
+  assert.deepEqual([moved.kind, moved.headline], ["two-keys", "ann has different keys in the two files"]);
+  assert.match(moved.summary, /two devices/);
+
+  assert.equal(compare(fileOf("first", shop, laptop), fileOf("second", shop, courier)).kind, "unrelated");
+  const withBothDevices = fileOf("first", shop, laptop, phone);
+  assert.equal(compare(withBothDevices, withBothDevices).kind, "same");
+});
+
 test("a comparison does not hide that one of the files was dated after a signer's retirement, or not at all", async () => {
   const honest = await check(sample, { key });
   const { posts, members } = honest.result;
   const reportWith = (change) => {
-    const result = { ...honest.result, ...change };
+    // A valid file's ending always names its last post.
+    const complete = honest.result.complete.map((word) => ({ ...word, posts: (change.posts ?? posts).length }));
+    const result = { ...honest.result, complete, ...change };
     return { ...honest, ...explainExport(result, true), result };
   };
   const states = [{ agent: members[0].agent, state: "retired", since: "2026-01-02T03:04:05Z" }];
@@ -201,7 +230,7 @@ test("a hostile file fails without an exception, and cannot write to the termina
   ]) {
     assert.match(
       reportText(await check(parts)),
-      /^This file cannot be read as a conversation\n[ -~]+(\nLine 3: [ -~]{1,160})?(\n\nServer fingerprint: .*)?$/,
+      /^This file cannot be read as a conversation\n[ -~]+\n\n[ -~]+(\nLine 3: [ -~]{1,160})?(\n\nServer fingerprint: .*)?$/,
     );
   }
 });

@@ -214,21 +214,6 @@ test("a page reads 300 unread posts from the inbox with five calls, and marks th
   assert.equal(page.list.get().conversations[0].unread, 0);
 });
 
-test("serve reads a conversation's skipped posts only for its first message", async () => {
-  const { world, engine, authors, post } = await readerWith(1);
-  const process = new Process(engine);
-  const call = process.call.bind(process);
-  let reads = 0;
-  process.call = (operation, ...rest) => {
-    if (operation === "readValue" && rest[0][0].startsWith("conversations/")) reads += 1;
-    return call(operation, ...rest);
-  };
-  void serve(process.endpoint, () => "pong");
-  for (const text of ["one", "two", "three"]) void post(authors[0], text);
-  await world.pass(SOON);
-  assert.deepEqual([engine.storedAt(authors[0].endpoint.address).certified, reads], [8, 1]);
-});
-
 test("another tab's note reaches the view, and the list reads no line for it", async (t) => {
   const { world, engine, authors } = await readerWith(1);
   const { view } = openPage(engine, authors[0]);

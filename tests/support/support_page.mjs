@@ -21,6 +21,7 @@ const { outputFiles } = await build({
   alias: {
     "@conclave/client": path.join(root, "web-client/ts/index.ts"),
     "@conclave/client/app": path.join(root, "web-client/ts/app.ts"),
+    "@conclave/client/verify": path.join(root, "web-client/ts/verify.ts"),
   },
   logLevel: "error",
 });

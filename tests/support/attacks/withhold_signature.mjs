@@ -49,9 +49,9 @@ function headLine(kind, member, claim, signature) {
 
 /**
  * Returns the file. `earlier` is a dated export of the attacker `name`, whose endpoint has been closed since.
- * @param {{ url: string, name: string, store: string, earlier: string }} options
+ * @param {{ url: string, name: string, store: string, earlier: string, dropsConfirmation?: boolean }} options
  */
-export async function attack({ url, name, store, earlier }) {
+export async function attack({ url, name, store, earlier, dropsConfirmation = false }) {
   const lines = earlier.split("\n").filter((line, at) => at === 0 || /^\{"(?!kind":"export_)/.test(line));
   /** @type {Agent["card"][]} */
   const cards = JSON.parse(lines[1]).members;
@@ -79,7 +79,7 @@ export async function attack({ url, name, store, earlier }) {
       .find(([kind]) => kind === HEAD_ANSWER);
   });
   const claim = answer.subarray(17, -64);
-  lines.push(headLine("export_confirmation", victim.idBytes, claim, answer.subarray(-64)));
+  if (!dropsConfirmation) lines.push(headLine("export_confirmation", victim.idBytes, claim, answer.subarray(-64)));
 
   const ownClaim = Buffer.from(claim).fill(0, 48);
   const membership = Buffer.from(/"membershipHash":"\w{3}_([\w-]+)"/.exec(earlier)?.[1] ?? "", "base64url");

@@ -1,0 +1,150 @@
+// Holds ordinary conversations to their verdict. If honest files were yellow, readers would learn to ignore the colour.
+// Dishonest files are in misleading.test.mjs and announced_posts.test.mjs.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { before, test } from "node:test";
+import { conversation, serve } from "../../target/client-package/dist/app.js";
+import { checkExport } from "../../target/client-package/dist/verify.js";
+import { AGENT, Child } from "../support/machine.mjs";
+import { copyCommand } from "../support/project.mjs";
+import { SOON_MS } from "../support/until.mjs";
+import { groupOf, viewSuite, watched } from "../support/views.mjs";
+
+const { open, device, folder } = viewSuite();
+const CLI = path.join(folder.path, "cli");
+before(() => copyCommand(CLI));
+
+const kindsOf = ({ messages }) => messages.map(({ marks }) => marks.map(({ kind }) => kind));
+const photo = (name) => new File([`the pixels of ${name}`], name, { type: "image/jpeg" });
+
+/** Waits until each view has exactly this many rows, all of them certified. */
+function allCertified(views, count) {
+  const isDone = ({ rows }) => rows.length === count && rows.every(({ status }) => status === "certified");
+  return Promise.all(views.map((view) => view.when(`${count} certified posts`, isDone)));
+}
+
+/** Opens a device and a view for each user. The first one says hello, and the others accept. */
+async function meet(...users) {
+  const endpoints = await Promise.all(users.map((user) => device(user, "phone")));
+  const views = endpoints.map((endpoint) => watched(conversation(endpoint, groupOf(...endpoints))));
+  await views[0].send("Hello");
+  for (const view of views.slice(1)) {
+    await view.when("the greeting", ({ rows, invitation }) => rows.length > 0 || invitation !== undefined);
+    await view.accept();
+  }
+  await allCertified(views, 1);
+  return { endpoints, views, key: await endpoints[0].registryKey() };
+}
+
+/** Every member starts typing before any of them sends. */
+async function writeAtOnce(views, contentOf) {
+  const shown = views.map((view) => view.get().rows);
+  await Promise.all(views.map((view, index) => view.send(contentOf(index), { shown: shown[index] })));
+  await allCertified(views, shown[0].length + views.length);
+}
+
+const exportOf = (view, options) => view.export({ within: SOON_MS, ...options });
+
+/** Runs `conclave verify` and `conclave-agent verify`. Returns the exit status and the output of each. */
+async function runCheckers(file, key, ...flags) {
+  const saved = path.join(folder.path, "checked.jsonl");
+  fs.writeFileSync(saved, await file.bytes());
+  const run = async (program) => {
+    const child = new Child([process.execPath, program, "verify", saved, "--key", JSON.stringify(key), ...flags], {});
+    return { exit: await child.ended, output: child.lines.join("\n") };
+  };
+  const [cli, agent] = await Promise.all([path.join(CLI, "conclave.mjs"), AGENT].map(run));
+  return { cli, agent };
+}
+
+test("messages that cross in a pair are green, with a note on the second", async () => {
+  const { views, key } = await meet("ann", "ben");
+  await writeAtOnce(views, (index) => ["Pizza?", "Sushi?"][index]);
+  await views[0].send("Sushi, then");
+  await allCertified(views, 4);
+  const report = await checkExport(await exportOf(views[0]), { key });
+  assert.deepEqual([report.verdict, kindsOf(report)], ["verified", [[], [], ["crossed"], []]]);
+  assert.doesNotMatch(report.headline, /but/);
+  assert.match(report.advice.join("\n"), /^Complete as of .*\nRead the note on message 3 before you rely on it\.$/);
+});
+
+test("messages that cross in a group of four are green, and an absent member makes the file grey", async () => {
+  const { endpoints, views, key } = await meet("cem", "dora", "eva", "finn");
+  await writeAtOnce(views, (index) => `I would like pizza number ${index + 1}`);
+  const report = await checkExport(await exportOf(views[0]), { key });
+  assert.deepEqual([report.verdict, kindsOf(report)], ["verified", [[], [], ["crossed"], ["crossed"], ["crossed"]]]);
+
+  await endpoints[3].close();
+  const confirm = endpoints.slice(1, 3).map(({ address }) => address);
+  const unconfirmed = await checkExport(await exportOf(views[0], { confirm }), { key });
+  assert.equal(unconfirmed.verdict, "open-ended");
+  assert.match(unconfirmed.advice[0], /^Later messages may be missing\. Ask user "finn"/);
+
+  await views[0].send("Ordered");
+  await allCertified(views.slice(0, 3), 6);
+  const unsigned = await checkExport(await exportOf(views[0], { confirm }), { key });
+  assert.equal(unsigned.verdict, "open-ended");
+  assert.match(unsigned.headline, /not every member signed to the end/);
+});
+
+test("two quick messages to an assistant are green, with a note on its first reply", async (t) => {
+  const [gus, assistant] = await Promise.all([device("gus", "phone"), open("assistant")]);
+  const view = watched(conversation(gus, assistant.address));
+  const stop = new AbortController();
+  // Like a model, the handler takes longer than the user needs for a second message.
+  const thinking = Promise.withResolvers();
+  const serving = serve(assistant, () => thinking.promise, { signal: stop.signal });
+  t.after(() => (stop.abort(), serving));
+  for (const text of ["Book a table", "For two, please"]) await view.send(text);
+  await allCertified([view], 2);
+  thinking.resolve("Done");
+  await allCertified([view], 4);
+  const report = await checkExport(await exportOf(view), { key: await gus.registryKey() });
+  assert.deepEqual([report.verdict, kindsOf(report)], ["verified", [[], [], ["crossed"], []]]);
+});
+
+test("photos that the reader was not given are green, with a note on their message", async () => {
+  const { views, key } = await meet("hal", "ida");
+  await views[1].send("The damage", { files: [photo("front.jpg"), photo("back.jpg")] });
+  await allCertified(views, 2);
+  const report = await checkExport(await exportOf(views[0]), { key });
+  assert.deepEqual([report.verdict, kindsOf(report)], ["verified", [[], ["unchecked-file", "unchecked-file"]]]);
+});
+
+test("both commands show every message of a green file with its notes, and exit with 6 for an open end", async () => {
+  const { endpoints, views, key } = await meet("jon", "kim");
+  const shown = views[1].get().rows;
+  await views[0].send("Is it this one?", { files: [photo("bicycle.jpg")] });
+  await allCertified(views, 2);
+  await views[1].send("Yes", { shown });
+  const [{ rows }] = await allCertified(views, 3);
+  const file = await exportOf(views[0]);
+
+  for (const { exit, output } of Object.values(await runCheckers(file, key))) {
+    assert.equal(exit, 0, output);
+    assert.match(output, /\| Hello\n.*\| Is it this one\?\n.*\n {2}Note: File 1: It was not supplied/s);
+    assert.match(output, /\| Yes\n {2}Note: Written without seeing message 2\./);
+  }
+  const asJson = await runCheckers(file, key, "--json");
+  for (const { exit, output } of Object.values(asJson)) {
+    const report = JSON.parse(output);
+    assert.deepEqual([exit, report.verdict, kindsOf(report)], [0, "verified", [[], ["unchecked-file"], ["crossed"]]]);
+    assert.deepEqual(
+      report.messages.map(({ parts }) => parts[0].text),
+      ["Hello", "Is it this one?", "Yes"],
+    );
+  }
+  const fileKey = rows[1].content.find(({ value }) => value?.conclave === "file").value.key;
+  assert.ok((await file.text()).includes(fileKey));
+  assert.ok(!asJson.agent.output.includes(fileKey), "a model must not get the key of a file");
+
+  await endpoints[1].close();
+  const unconfirmed = await exportOf(views[0], { within: 0 });
+  for (const flags of [[], ["--json"]])
+    for (const { exit, output } of Object.values(await runCheckers(unconfirmed, key, ...flags))) {
+      assert.equal(exit, 6, output);
+      assert.match(output, /Later messages may be missing\. Ask user \\?"kim/);
+    }
+});
