@@ -144,7 +144,7 @@ for (const [what, code, damage] of [
   ],
   ["a newer release's store", "newer-schema", (file) => setLayout(file, 99)],
   ["a store with a newer release's values", "newer-schema", (file) => setValuesVersion(file, 99)],
-  ["a store from before the baseline", "pre-reset", (file) => setLayout(file, 7)],
+  ["a store from before the baseline", "pre-reset", (file) => setLayout(file, 8)],
   ["a store with values from before the baseline", "pre-reset", (file) => setValuesVersion(file, 4)],
   [
     "an old store whose values have no version",

@@ -78,9 +78,7 @@ describe("the keys of agents", () => {
       async () => (await keyChanges(alice)).length === 1 && keyChanges(alice),
     );
     assert.deepEqual([address, new Set(keys).size], ["agent:lied-b", 2]);
-    const hash = createHash("sha256")
-      .update(`org.social-harness/edge/v2/safety-number\0${address}\0${keys[1]}`)
-      .digest("hex");
+    const hash = createHash("sha256").update(`conclave/v1/safety-number\0${address}\0${keys[1]}`).digest("hex");
     assert.equal(
       BigInt(real.replaceAll(" ", "").slice(30)),
       BigInt(`0x${hash}`) % 10n ** 30n,

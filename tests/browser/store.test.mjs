@@ -39,7 +39,7 @@ describe("the store in a browser", () => {
 
     const meta = (row) => [[[1], JSON.stringify(row)]];
     const newer = browserStore();
-    newer.stores.schema_meta = meta({ singleton: 1, version: 99, baseline: 8, more: true });
+    newer.stores.schema_meta = meta({ singleton: 1, version: 99, baseline: 9, more: true });
     newer.stores.a_table_of_the_future = [[["a"], "b"]];
     const older = browserStore();
     older.stores.schema_meta = meta({ singleton: 1, version: 4, baseline: 4, store_id: "an id", migrated_from: null });
@@ -137,7 +137,7 @@ describe("the store in a browser", () => {
         }),
       "the tables are another store's": (names) =>
         window.stores.change(names.store, ["schema_meta"], (store, { bytes }) => {
-          const row = { singleton: 1, version: 8, baseline: 8, store_id: "another", migrated_from: null };
+          const row = { singleton: 1, version: 9, baseline: 9, store_id: "another", migrated_from: null };
           store("schema_meta").put(bytes(JSON.stringify(row)), [1]);
         }),
       "all but the version is emptied": (names) =>

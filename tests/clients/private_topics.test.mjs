@@ -9,15 +9,15 @@ const KEY_OF_B = Buffer.from("_FHNjmIYoaONpH7QAjDwWAgW7RO6MwOsXeuRFUiQgCU", "bas
 const VECTORS = [
   {
     ids: [1, 2],
-    secret: "6c2b9f6d6531d77860649029cb7d6571e7e4cb2cad2156260030d4832e765f6f",
-    group: "5660136cc2e5dd7b04a923fe6794adbd",
-    frameHash: "5efb618e0c38012083f988b00ea7f755f8e4837bea8b8d199e7ea9942245c620",
+    secret: "e8b71864835caa93338fc12417d881b08b4c30ffef31e3038cdcdfddb83024af",
+    group: "9cdffad39e16ca1fbf8130fc739019cb",
+    frameHash: "a5d98302aa43fe109a5dcba7e26bece8db7f2215b1c0cb11db048ce8c67b670f",
   },
   {
     ids: [1, 2, 3],
-    secret: "75f971d7f9a09eecd132ce63f8d8463138ef2532d26c226b185d3865f682fdbf",
-    group: "0f5c9820febd69a7797eb9229a6e5a45",
-    frameHash: "98053afab9d0ef08b5be53c2e6ede023b481a3d896d5b7162802542836185982",
+    secret: "86a094205cccdb09cddc4e4eb0fe3e384720d078ff2df743ee275a030f4baad9",
+    group: "75a7c2c44ef579038d5a459f134466e2",
+    frameHash: "6738f6b4036c49c4baf246a0e5d1e476df7f93acb0da60681eb3685174c0f250",
   },
 ];
 

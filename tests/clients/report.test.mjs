@@ -238,7 +238,7 @@ test("a hostile file fails without an exception, and cannot write to the termina
 test("an export in an older format gets one error that says so", async () => {
   const { states: _states, version: _version, ...stateless } = JSON.parse(lines.at(-1));
   for (const parts of [
-    lines.with(0, lines[0].replace('"version":3', '"version":2')),
+    lines.with(0, lines[0].replace('"version":4', '"version":3')),
     lines.with(-1, `${JSON.stringify(stateless)}\n`),
     '{"kind":"thread_header","version":1}\n',
   ]) {
@@ -251,7 +251,7 @@ test("an export in an older format gets one error that says so", async () => {
 });
 
 test("an export in a newer format is not called a forgery", async () => {
-  const { verdict, headline } = await check(lines.with(0, lines[0].replace('"version":3', '"version":4')), { key });
+  const { verdict, headline } = await check(lines.with(0, lines[0].replace('"version":4', '"version":5')), { key });
   assert.deepEqual([verdict, headline], ["failed", "This file is too new for this checker"]);
 });
 

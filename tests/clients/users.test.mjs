@@ -51,7 +51,7 @@ async function newDevice(user) {
 }
 
 function principalOf(user) {
-  const hash = createHash("sha256").update(`org.social-harness/edge/v2/user\0${user}`).digest();
+  const hash = createHash("sha256").update(`conclave/v1/user\0${user}`).digest();
   return `prn_${hash.subarray(0, 16).toString("base64url")}`;
 }
 

@@ -153,8 +153,8 @@ describe("backup and restore", () => {
     await postCommand(deployment.url, "backup-end");
     const link = new OperatorLink(deployment.url, OPERATOR.CONCLAVE_OPERATOR_TOKEN);
     const begin = (change) => link.call("restore-begin", { ...manifest, ...change });
-    const schemaVersions = { ...manifest.schemaVersions, registry: 1 };
-    await assert.rejects(begin({ schemaVersions }), /schema version 1 for "registry"/);
+    const schemaVersions = { ...manifest.schemaVersions, registry: 2 };
+    await assert.rejects(begin({ schemaVersions }), /schema version 2 for "registry"/);
     await assert.rejects(begin({ registry: { ...manifest.registry, wireVersion: "2020.101.0" } }), /wire version/);
     await sayToAll("not stopped");
   });

@@ -10,7 +10,7 @@ import { registration } from "./registration.mjs";
 /** @typedef {{ payload: string }} Card An agent's card, as a JWS. */
 /** @typedef {Awaited<ReturnType<typeof registerAgent>>} Agent */
 
-const PREFIX = createHash("sha256").update("org.social-harness/edge/v2/invitation-topic\0").digest().subarray(0, 16);
+const PREFIX = createHash("sha256").update("conclave/v1/invitation-topic\0").digest().subarray(0, 16);
 
 /** @param {Card} card @returns {{ agentId: string, agentName: string, publicKey: { x: string } }} */
 export const claimsOf = (card) => JSON.parse(Buffer.from(card.payload, "base64url").toString());

@@ -23,7 +23,7 @@ const PUBLISH_ENVELOPES_MAX = 32;
 /** @param {...Part} parts */
 const join = (...parts) => Buffer.concat(parts.map((part) => Buffer.from(part)));
 /** @param {string} name */
-const domain = (name) => `org.social-harness/edge/v2/${name}\0`;
+const domain = (name) => `conclave/v1/${name}\0`;
 /** @param {Uint8Array} key @param {...Part} parts */
 const hmac = (key, ...parts) =>
   createHmac("sha256", key)

@@ -4,7 +4,7 @@ import { generateKeyPairSync, randomBytes, sign } from "node:crypto";
 
 /** @typedef {{ [name: string]: string | Texts | undefined }} Texts */
 
-const DOMAIN = "org.social-harness/edge/v1/register\0";
+const DOMAIN = "conclave/v1/register\0";
 const DEFAULT_PRINCIPAL = "prn_AAAAAAAAAAAAAAAAAAAAAA";
 
 /**

@@ -8,7 +8,7 @@ import fs from "node:fs";
  */
 
 /** The layout of this release. */
-export const LAYOUT = 8;
+export const LAYOUT = 9;
 
 /**
  * Alice's store: four certified posts with bob, and one post that was still on its way. Its seed is not encrypted.

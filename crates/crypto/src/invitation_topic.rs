@@ -5,9 +5,9 @@ use sha2::{Digest as _, Sha256};
 
 use crate::{AgentId, PrincipalId};
 
-/// The kind byte of a welcome topic, then the first 16 bytes of the SHA-256 of
-/// `org.social-harness/edge/v2/invitation-topic` and a zero byte. Another topic begins so with a chance of 2^-128.
-const PREFIX: [u8; 17] = *b"\x01\x7a\x72\x70\x93\x24\x8d\x43\x0b\x12\x38\xb8\x95\x07\x92\x5c\x85";
+/// The kind byte of a welcome topic, then the first 16 bytes of the SHA-256 of `conclave/v1/invitation-topic` and a
+/// zero byte. Another topic has this prefix with a probability of 2^-128.
+const PREFIX: [u8; 17] = *b"\x01\xab\xd7\x87\x29\x66\x56\xdd\xd1\xb1\xbd\xf3\xeb\x3b\x50\x1a\x10";
 
 /// The invitation topic of `agent`, with its kind byte.
 pub fn of(agent: AgentId) -> [u8; 33] {
@@ -29,7 +29,7 @@ pub fn owner(topic: &[u8]) -> Option<AgentId> {
 /// its invitation topic, so nobody else can compute it.
 pub fn allowing(key: &[u8; 42], user: Option<PrincipalId>) -> [u8; 33] {
     let mut hash = Sha256::new();
-    hash.update(b"org.social-harness/edge/v2/allowed-inviter\0");
+    hash.update(b"conclave/v1/allowed-inviter\0");
     hash.update(key);
     if let Some(user) = user {
         hash.update(user.as_bytes());
@@ -45,7 +45,7 @@ mod tests {
 
     #[test]
     fn the_prefix_is_the_hash_of_its_domain() {
-        let hash = Sha256::digest(b"org.social-harness/edge/v2/invitation-topic\0");
+        let hash = Sha256::digest(b"conclave/v1/invitation-topic\0");
         assert_eq!(PREFIX[1..], hash[..16]);
     }
 

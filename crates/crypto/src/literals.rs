@@ -27,4 +27,4 @@ pub const AGENT_CARD_KIND: &str = "agentCard";
 pub const SIGNED_MESSAGE_KIND: &str = "signedMessage";
 
 /// Domain separator that precedes the canonical registration request in a proof of possession.
-pub const REGISTRATION_DOMAIN: &[u8] = b"org.social-harness/edge/v1/register\0";
+pub const REGISTRATION_DOMAIN: &[u8] = b"conclave/v1/register\0";

@@ -37,7 +37,7 @@ impl UserId {
     /// The `principalId` in the cards of this user's devices.
     pub fn principal_id(&self) -> PrincipalId {
         let hash = Sha256::new()
-            .chain_update(b"org.social-harness/edge/v2/user\0")
+            .chain_update(b"conclave/v1/user\0")
             .chain_update(&self.0)
             .finalize();
         PrincipalId::from_bytes(std::array::from_fn(|index| hash[index]))
@@ -110,7 +110,7 @@ mod tests {
     #[test]
     fn the_principal_and_the_name_have_their_known_values() {
         let dana: UserId = "dana@example.org".parse().unwrap();
-        assert_eq!(dana.principal_id().to_string(), "prn_58p8gPaewCMX9EPeBVWvqA");
+        assert_eq!(dana.principal_id().to_string(), "prn_noeWwEfwqCxgsLPcNcukpw");
         for (bytes, name) in [
             (
                 std::array::from_fn(|index| index as u8),

@@ -11,7 +11,7 @@ use conclave_sql::{MigrationError, Row, Schema, Sql, SqlError, Value};
 
 /// The versions of the Registry's database that this build can open.
 pub const SCHEMA: Schema = Schema {
-    baseline: 2,
+    baseline: 3,
     tables: TABLES,
     migrations: &[],
 };

@@ -29,7 +29,7 @@ pub struct RegisterRequest {
     /// `prn_…`; the Registry uses the all-zero principal when absent. A device always gets its user's principal.
     #[prost(string, optional, tag = "4")]
     pub principal_id: ::core::option::Option<::prost::alloc::string::String>,
-    /// Ed25519 over "org.social-harness/edge/v1/register\0" and the canonical request.
+    /// Ed25519 over "conclave/v1/register\0" and the canonical request.
     #[prost(bytes = "bytes", tag = "5")]
     pub proof: ::prost::bytes::Bytes,
     /// The deployment's admission token, or a one-time token for this name.

@@ -60,12 +60,12 @@ fn the_signed_seeds_are_in_the_current_wire_format() {
         assert!(matches!(unchecked, Some(Unchecked::Signature(signature)) if signature.verify().is_ok()));
     }
     let registry = PublicKey::from_bytes(REGISTRY).expect("a key");
-    let mut verifier = ExportVerifier::new(registry, WireVersions::history(), ExportBegin::Genesis);
-    for line in seed("exported_history/two_members")
-        .trim_ascii_end()
-        .split(|byte| *byte == b'\n')
-    {
-        verifier.line(line).expect("a valid line");
+    for name in ["two_members", "signed"] {
+        let mut verifier = ExportVerifier::new(registry, WireVersions::history(), ExportBegin::Genesis);
+        let file = seed(&format!("exported_history/{name}"));
+        for line in file.trim_ascii_end().split(|byte| *byte == b'\n') {
+            verifier.line(line).expect("a valid line");
+        }
     }
 }
 

@@ -6,7 +6,7 @@
 import { invitationTopic } from "../agents.mjs";
 import { Code, connect } from "../clients.mjs";
 import { groupTopic, welcomeTopic } from "../envelopes.mjs";
-import { conversationId, secretOf, seedOf, sha256, topicKeys } from "../private_topics.mjs";
+import { conversationId, secretOf, seedOf, topicKeys } from "../private_topics.mjs";
 
 /**
  * The group ids that follow from public data and the stranger's own key, for every set of two or more of `members`.
@@ -22,8 +22,7 @@ export function guessGroups(stranger, members) {
     .flatMap((set) => {
       const id = conversationId(set);
       const secrets = [id, Buffer.alloc(32), ...set.map(({ key }) => secretOf(seedOf(stranger), key, id))];
-      const formerGroup = sha256("org.social-harness/edge/v1/conversation-topic\0", id).subarray(0, 16);
-      return [formerGroup, id.subarray(0, 16), ...secrets.map((secret) => topicKeys(secret, id).group)];
+      return [id.subarray(0, 16), ...secrets.map((secret) => topicKeys(secret, id).group)];
     });
 }
 

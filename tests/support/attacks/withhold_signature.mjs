@@ -83,7 +83,7 @@ export async function attack({ url, name, store, earlier, dropsConfirmation = fa
 
   const ownClaim = Buffer.from(claim).fill(0, 48);
   const membership = Buffer.from(/"membershipHash":"\w{3}_([\w-]+)"/.exec(earlier)?.[1] ?? "", "base64url");
-  const signed = Buffer.concat([Buffer.from("org.social-harness/edge/v2/export-ending\0"), membership, ownClaim]);
+  const signed = Buffer.concat([Buffer.from("conclave/v1/export-ending\0"), membership, ownClaim]);
   lines.push(headLine("export_ending", own.idBytes, ownClaim, sign(null, signed, privateKey)));
 
   const agentIds = cards.map((card) => claimsOf(card).agentId);

@@ -25,7 +25,7 @@ function deviceName(id) {
 /** Returns a device of `user`, or without one the program with the name `label`. */
 export function identityOf(label, user) {
   const id = hash("sha256", label, "buffer").subarray(0, 16);
-  const principal = hash("sha256", `org.social-harness/edge/v2/user\0${user?.slice("user:".length)}`, "buffer");
+  const principal = hash("sha256", `conclave/v1/user\0${user?.slice("user:".length)}`, "buffer");
   const claims = {
     agentId: `agt_${id.toString("base64url")}`,
     agentName: user ? deviceName(id) : label,

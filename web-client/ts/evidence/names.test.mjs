@@ -9,7 +9,7 @@ import { lookalikes, namesText } from "./names.ts";
 const DANA = {
   agent: "agent:u-aaaqeayeaudaocajbifqydiob4",
   agentId: "agt_AAECAwQFBgcICQoLDA0ODw",
-  principalId: "prn_58p8gPaewCMX9EPeBVWvqA",
+  principalId: "prn_noeWwEfwqCxgsLPcNcukpw",
   issuedAt: "2026-10-01T00:00:00Z",
 };
 const OTHER = { ...DANA, agent: "agent:u-77777777777777777777777774", agentId: "agt______________________w" };

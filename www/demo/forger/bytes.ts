@@ -18,7 +18,7 @@ export const uint32 = (value: number) => Uint8Array.of(value >>> 24, value >>> 1
 
 /** The info from which a key of a conversation is derived (decision 0023). */
 export const keyInfo = (purpose: string, conversationId: string) =>
-  join(`org.social-harness/edge/v2/${purpose}\0`, fromBase64url(conversationId.slice(4)));
+  join(`conclave/v1/${purpose}\0`, fromBase64url(conversationId.slice(4)));
 
 /** X25519 between a secret and a member's key. */
 export const agree = (secret: Uint8Array, { publicKey }: Member) =>

@@ -16,7 +16,7 @@ pub(super) type Nonce = [u8; 12];
 
 /// Joins `parts` after the domain separator of `purpose`.
 pub(crate) fn separated(purpose: &str, parts: &[&[u8]]) -> Vec<u8> {
-    let domain: &[u8] = b"org.social-harness/edge/v2/";
+    let domain: &[u8] = b"conclave/v1/";
     [domain, purpose.as_bytes(), &[0], &parts.concat()].concat()
 }
 

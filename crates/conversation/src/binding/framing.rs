@@ -175,16 +175,16 @@ mod tests {
     fn topic_nonce_and_frame_match_the_vectors() {
         for [secret, topic, nonce, digest] in [
             [
-                "6c2b9f6d6531d77860649029cb7d6571e7e4cb2cad2156260030d4832e765f6f",
-                "005660136cc2e5dd7b04a923fe6794adbd",
-                "84fc339fb587163c1116ace6",
-                "be39f837ae60baba96566723d8b3bf0546e4adc5c0361a60dbdabf1f215c85b4",
+                "e8b71864835caa93338fc12417d881b08b4c30ffef31e3038cdcdfddb83024af",
+                "009cdffad39e16ca1fbf8130fc739019cb",
+                "e8f40d3306ac97b26cde85f1",
+                "e70b38ca21accff2ca572c1e081f0d31979b968adb376874c83325a09b9a5439",
             ],
             [
-                "75f971d7f9a09eecd132ce63f8d8463138ef2532d26c226b185d3865f682fdbf",
-                "000f5c9820febd69a7797eb9229a6e5a45",
-                "a8cb130a378eb893289701ff",
-                "6e2d99c92587df0987636c69e2ff0a50d7fc0eac377932fe5681fcf5e290bade",
+                "86a094205cccdb09cddc4e4eb0fe3e384720d078ff2df743ee275a030f4baad9",
+                "0075a7c2c44ef579038d5a459f134466e2",
+                "120b8c8b7c2d30d607e72c2d",
+                "8ae81f0853a2b046b458a6a69a777421c35dd96ec54395436fe4925c4854c36f",
             ],
         ] {
             let keys = keys(secret);

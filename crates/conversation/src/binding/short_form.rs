@@ -30,7 +30,7 @@ const HEADER_BYTES: usize = 1 + 1 + 16 + SIGNATURE_BYTES;
 
 /// Change this whenever a plaintext gets other compact bytes. A message in the outbox is shortened again after an upgrade,
 /// and must not encrypt two summaries under one key.
-const LABEL: &[u8] = b"org.social-harness/edge/v2/short-form-1\0";
+const LABEL: &[u8] = b"conclave/v1/short-form-1\0";
 
 /// Returns the short form, or `None` if [`open`] would rebuild anything but `signed`.
 pub(super) fn shorten(

@@ -16,7 +16,7 @@ use crate::binding::{Head, HeadRole, HeadStatement, Pending};
 pub(super) const PREFIX: &str = r#"{"kind":"export_"#;
 
 /// The only version of the header that is written and read.
-const HEADER_VERSION: u64 = 3;
+const HEADER_VERSION: u64 = 4;
 
 /// The only version of the timestamp that is written and read.
 const TIMESTAMP_VERSION: u64 = 4;

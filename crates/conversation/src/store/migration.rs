@@ -41,7 +41,7 @@ pub struct Layouts {
 impl Layouts {
     /// The layouts of this release. For a new one, append its migration, and run `tests/fixtures/record_store.mjs`.
     pub const RELEASED: Layouts = Layouts {
-        baseline: 8,
+        baseline: 9,
         migrations: &[],
     };
 

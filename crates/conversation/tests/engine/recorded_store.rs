@@ -12,7 +12,7 @@ use conclave_crypto::{AgentKey, EncodedAgentCard, PublicJwk, WireVersions, base6
 use serde_json::Value;
 
 /// `[key, row]` for every row of every table. A certified record is in base64url.
-const STORE: &str = include_str!("../../../../tests/fixtures/store_v8.json");
+const STORE: &str = include_str!("../../../../tests/fixtures/store_v9.json");
 
 /// The engine's rows, and the shell's own values by name.
 fn recorded() -> (Snapshot, Vec<(String, String)>) {

@@ -193,8 +193,8 @@ fn a_changed_time_role_or_form_is_refused() {
         (ENDING, "_ending", "_confirmation", ExportProblem::ForeignEnding),
         (ENDING, "}", r#","x":1}"#, ExportProblem::MalformedCover),
         (TIMESTAMP, "2026-", "2025-", ExportProblem::ForeignTimestamp),
-        (0, ":3}", ":2}", ExportProblem::OlderFormat),
-        (0, ":3}", ":4}", ExportProblem::NewerFormat),
+        (0, ":4}", ":3}", ExportProblem::OlderFormat),
+        (0, ":4}", ":5}", ExportProblem::NewerFormat),
     ] {
         assert_eq!(
             problem_after(|lines| replace(&mut lines[line], from, to)),

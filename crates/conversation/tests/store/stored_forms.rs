@@ -59,7 +59,7 @@ fn rewritten(table: Table, key: &Value, text: &str) -> String {
 #[test]
 fn every_kind_of_row_keeps_its_key_and_its_text() {
     let mut seen = BTreeSet::from([Table::RecordPages, Table::Journal]);
-    for line in include_str!("rows_v8.txt").lines() {
+    for line in include_str!("rows_v9.txt").lines() {
         let (name, rest) = line.split_once(' ').unwrap();
         let (key, text) = rest.split_once(' ').unwrap();
         let table = Table::ALL.into_iter().find(|table| table.name() == name).unwrap();
@@ -71,7 +71,7 @@ fn every_kind_of_row_keeps_its_key_and_its_text() {
 
 #[test]
 fn every_row_of_the_recorded_store_is_written_back_unchanged() {
-    let store: Value = include_str!("../../../../tests/fixtures/store_v8.json")
+    let store: Value = include_str!("../../../../tests/fixtures/store_v9.json")
         .parse()
         .unwrap();
     for table in Layouts::RELEASED

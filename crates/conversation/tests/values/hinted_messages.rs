@@ -125,7 +125,7 @@ fn the_short_forms_match_their_recorded_digest() {
     }
     assert_eq!(
         hex::encode(digest.finalize()),
-        "8f36277d33bcd7cb0a694d13f985a19bd22dbe10fa811a5a677931b1506a7d9e"
+        "2dee4bf7f049624e085f4f986ff019bcaf35085a75947c69ecb0acacb0a700bb"
     );
 }
 

@@ -34,11 +34,11 @@ fn only_the_first_two_compute_the_secret_of_the_vectors() {
     for (members, expected) in [
         (
             2,
-            "6c2b9f6d6531d77860649029cb7d6571e7e4cb2cad2156260030d4832e765f6f",
+            "e8b71864835caa93338fc12417d881b08b4c30ffef31e3038cdcdfddb83024af",
         ),
         (
             3,
-            "75f971d7f9a09eecd132ce63f8d8463138ef2532d26c226b185d3865f682fdbf",
+            "86a094205cccdb09cddc4e4eb0fe3e384720d078ff2df743ee275a030f4baad9",
         ),
     ] {
         let membership = Conversation::of((0..members).map(vector_agent).collect()).membership;
@@ -58,7 +58,7 @@ fn the_topic_follows_from_the_secret_and_the_conversation() {
     let keys = conversation.keys();
     let first_block = Hmac::<Sha256>::new_from_slice(keys.secret().as_bytes())
         .unwrap()
-        .chain_update(b"org.social-harness/edge/v2/conversation-keys\0")
+        .chain_update(b"conclave/v1/conversation-keys\0")
         .chain_update(conversation.membership.conversation_id().as_bytes())
         .chain_update([1]);
     assert_eq!(keys.topic().group_id(), first_block.finalize().into_bytes()[..16]);

@@ -16,7 +16,7 @@ fn request() -> RegistrationRequest {
 #[test]
 fn the_preimage_is_the_domain_and_the_canonical_request() {
     let wanted = concat!(
-        "org.social-harness/edge/v1/register\0",
+        "conclave/v1/register\0",
         r#"{"agentName":"alice-agent","operationId":"opn_BQUFBQUFBQUFBQUFBQUFBQ","#,
         r#""principalId":"prn_AAAAAAAAAAAAAAAAAAAAAA","#,
         r#""publicKey":{"crv":"Ed25519","kty":"OKP","x":"PUAXw-hDiVqStwqnTRt-vJyYLM8uxJaMwM1V8Sr0Zgw"}}"#,

@@ -65,7 +65,7 @@ pub const SALT_TABLE: &str = "account_salt";
 
 /// The Dispatcher's tables and their versions.
 pub const SCHEMA: Schema = Schema {
-    baseline: 2,
+    baseline: 3,
     tables: TABLES,
     migrations: &[],
 };

@@ -178,16 +178,18 @@ fn a_storage_of_a_later_schema_is_refused() {
 }
 
 #[test]
-fn a_storage_of_an_earlier_schema_is_refused() {
+fn a_storage_of_an_earlier_schema_is_refused_and_left_unchanged() {
     let file = File::new("earlier");
     drop(file.open(None, 1).unwrap());
     for (ageing, found) in [
-        ("UPDATE migration SET version = 1", 1),
+        ("UPDATE migration SET version = 2", 2),
         ("DROP TABLE migration", 0),
     ] {
         file.database().execute(ageing, &[]).unwrap();
-        let refusal = MigrationError::EarlierSchema { found, baseline: 2 };
+        let bytes = std::fs::read(&file.0).unwrap();
+        let refusal = MigrationError::EarlierSchema { found, baseline: 3 };
         assert_eq!(file.open(None, 1).err(), Some(refusal.into()));
+        assert!(std::fs::read(&file.0).unwrap() == bytes);
     }
 }
 

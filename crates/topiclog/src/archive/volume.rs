@@ -17,7 +17,7 @@ use crate::{
 };
 
 pub(crate) const SCHEMA: Schema = Schema {
-    baseline: 1,
+    baseline: 2,
     tables: &[
         "CREATE TABLE chunk (name TEXT NOT NULL, start INTEGER NOT NULL, data BLOB NOT NULL, PRIMARY KEY (name, start))",
         "CREATE TABLE was_used (id INTEGER PRIMARY KEY CHECK (id = 1))",

@@ -31,7 +31,7 @@ use crate::{
 };
 
 pub(crate) const SCHEMA: Schema = Schema {
-    baseline: 3,
+    baseline: 4,
     tables: &[
         catalog::SEGMENT_TABLE,
         catalog::DUE_INDEX,

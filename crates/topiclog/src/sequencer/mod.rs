@@ -30,7 +30,7 @@ use allocator::Allocator;
 pub use allocator::{ALLOCATION_COUNT_MAX, MARK_STEP, SEQUENCE_ID_MAX};
 
 pub(crate) const SCHEMA: Schema = Schema {
-    baseline: 1,
+    baseline: 2,
     tables: &[deployment_record::TABLE, allocator::TABLE],
     migrations: &[],
 };

@@ -26,7 +26,7 @@ const ENVELOPE_TABLE: &str = "CREATE TABLE envelope (
 
 /// A new table also needs a destination in `split`.
 pub(crate) const SCHEMA: Schema = Schema {
-    baseline: 6,
+    baseline: 7,
     tables: &[
         deployment_record::TABLE,
         allocator::TABLE,

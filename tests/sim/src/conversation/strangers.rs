@@ -257,7 +257,7 @@ impl World {
     /// Records each conversation's topic for the cases that `material` is its secret, or its first two's key agreement.
     fn guess_topics(&mut self, material: &[u8; 32]) {
         for id in self.conversations.iter().map(Membership::conversation_id) {
-            let info: [&[u8]; 2] = [b"org.social-harness/edge/v2/conversation-secret\0", id.as_bytes()];
+            let info: [&[u8]; 2] = [b"conclave/v1/conversation-secret\0", id.as_bytes()];
             let mut derived = [0; 32];
             Hkdf::<Sha256>::new(None, material)
                 .expand_multi_info(&info, &mut derived)

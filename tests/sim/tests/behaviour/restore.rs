@@ -181,9 +181,9 @@ fn a_backup_that_does_not_fit_is_refused_before_anything_stops() {
             assert_refused(&changed, kind);
         }
     }
-    let mut without_epochs = manifest.clone();
-    without_epochs["schemaVersions"]["shard"] = 5.into();
-    assert_refused(&without_epochs, "reads none before 6");
+    let mut unpublished = manifest.clone();
+    unpublished["schemaVersions"]["shard"] = 6.into();
+    assert_refused(&unpublished, "reads none before 7");
     manifest["identifier"] = "other".into();
     assert_refused(&manifest, "CONCLAVE_IDENTIFIER");
 }

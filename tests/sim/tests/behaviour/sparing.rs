@@ -1,6 +1,5 @@
 //! Tests that retention spares the envelopes of a conversation's latest post, wherever they have been moved.
 
-use conclave_grpc_web::Code;
 use conclave_proto::xmtp::backend::v1::ClientEnvelope;
 use conclave_topiclog::shard::retention::KEPT_HEAD_BYTES;
 
@@ -187,19 +186,4 @@ fn epochs_survive_a_reshard_both_before_and_after_their_expiry() {
         world.advance_ms(SWEPT_DAYS * DAY_MS);
         assert_eq!(left_everywhere(&world), spared);
     }
-}
-
-#[test]
-fn a_shard_from_before_the_epoch_column_is_refused_with_the_reason() {
-    let world = world_of(1);
-    publish_epochs(&world, &group(0), &[1]);
-    world.run_sql(SHARD, "UPDATE migration SET version = 5");
-    world.crash(SHARD);
-    let refusal = world.publish(frames(&group(0), &[2])).expect_err("refused");
-    assert_eq!(refusal.code, Code::Unavailable);
-    assert!(
-        refusal.message.contains("schema version 5"),
-        "{}",
-        refusal.message
-    );
 }

@@ -1,8 +1,9 @@
-//! Tests what the objects answer to a Worker of a later version.
+//! Tests what the objects answer to a Worker of a later version, and how they treat data of an earlier one.
 
 use bytes::Bytes;
-use conclave_grpc_web::Code;
+use conclave_grpc_web::{Code, Status};
 use conclave_proto::conclave::internal::v1::{NewEnvelope, StoreRequest};
+use conclave_sql::Row;
 use conclave_topiclog::{
     answer,
     platform::{ObjectName, Platform as _},
@@ -18,11 +19,11 @@ use super::{
 /// The field 1,000 with the value 1.
 const LATER_FIELD: [u8; 3] = [0xc0, 0x3e, 1];
 
-fn refusal(world: &World, object: ObjectName, method: &'static str, request: Vec<u8>) -> Code {
+fn refusal(world: &World, object: ObjectName, method: &'static str, request: Vec<u8>) -> Status {
     let worker = world.worker();
     let answered = world.run(async move { worker.call(object, method, request, 10_000).await });
     let result = answer::decode(answered.expect("an answer")).result;
-    result.expect_err("refused").code
+    result.expect_err("refused")
 }
 
 #[test]
@@ -36,10 +37,10 @@ fn every_object_is_unavailable_for_a_method_or_a_field_that_it_does_not_know() {
         (ObjectName::Archive { shard: 0, volume: 0 }, "list"),
     ] {
         for (method, request) in [("later", &[][..]), (known, &LATER_FIELD)] {
-            let code = refusal(&world, object, method, request.to_vec());
+            let code = refusal(&world, object, method, request.to_vec()).code;
             assert_eq!(code, Code::Unavailable, "{object} {method}");
         }
-        let command = refusal(&world, object, "operator/later", b"{}\n".to_vec());
+        let command = refusal(&world, object, "operator/later", b"{}\n".to_vec()).code;
         assert_eq!(command, Code::Unavailable, "{object}");
     }
 }
@@ -53,7 +54,7 @@ fn a_publish_that_an_old_shard_understands_only_in_part_is_unavailable_and_store
     let later = [known.encode_to_vec(), LATER_FIELD.to_vec()].concat();
     prost::encoding::bytes::encode(1, &later, &mut nested);
     assert_eq!(
-        refusal(&world, ObjectName::Shard(0), "store", nested),
+        refusal(&world, ObjectName::Shard(0), "store", nested).code,
         Code::Unavailable
     );
     for (retention, callers) in [(99, vec![]), (0, vec!["later:one".to_owned()])] {
@@ -71,4 +72,38 @@ fn a_publish_that_an_old_shard_understands_only_in_part_is_unavailable_and_store
         );
     }
     assert!(world.read_all(&group_topic(&group(1))).is_empty());
+}
+
+fn all_rows(world: &World, object: ObjectName) -> Vec<Vec<Row>> {
+    let tables = world.run_sql(object, "SELECT name FROM sqlite_master WHERE type = 'table'");
+    let names = tables.iter().map(|table| table.text(0).expect("a name"));
+    names
+        .map(|name| world.run_sql(object, &format!("SELECT * FROM {name}")))
+        .collect()
+}
+
+#[test]
+fn every_object_refuses_the_data_of_an_unpublished_build_and_leaves_it_unchanged() {
+    // The last schema version of each object before the first published release.
+    for (object, method, version) in [
+        (ObjectName::Shard(0), "newest", 6),
+        (ObjectName::Sequencer, "allocate", 1),
+        (ObjectName::Dispatcher, "hand_over", 2),
+        (ObjectName::Files, "find", 3),
+        (ObjectName::Archive { shard: 0, volume: 0 }, "list", 1),
+    ] {
+        let world = World::new(4);
+        // Even a refused call makes the object create its tables.
+        refusal(&world, object, method, LATER_FIELD.to_vec());
+        world.run_sql(object, &format!("UPDATE migration SET version = {version}"));
+        let before = all_rows(&world, object);
+
+        let Status { code, message, .. } = refusal(&world, object, method, Vec::new());
+        assert_eq!(code, Code::Unavailable, "{object}");
+        assert!(
+            message.contains(&format!("schema version {version},")),
+            "{object}: {message}"
+        );
+        assert_eq!(all_rows(&world, object), before, "{object}");
+    }
 }

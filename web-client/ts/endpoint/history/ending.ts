@@ -110,7 +110,7 @@ export async function exportConversation(
   const history = await exportHistory(client, address, signal, heads);
   const { x: registryKey, rotations = "" } = await client.call("registryKey", [], signal);
   const fileOf = (timestamped: boolean, ...more: string[]): Blob => {
-    const format = { ...(users.size > 0 && { users: [...new Set(users.values())] }), version: 3 };
+    const format = { ...(users.size > 0 && { users: [...new Set(users.values())] }), version: 4 };
     const header = JSON.stringify({ kind: "export_header", registryKey, rotations, timestamped, ...format });
     return new Blob([`${header}\n`, history, [...heads.confirmations, heads.ending, ...more, ""].join("\n")], {
       type: history.type,

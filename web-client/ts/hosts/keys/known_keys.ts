@@ -5,7 +5,7 @@
 import type { KeyChangeEvent } from "../../rules/events.js";
 import type { AgentAddress } from "../../rules/types.js";
 
-const DOMAIN = "org.social-harness/edge/v2/safety-number";
+const DOMAIN = "conclave/v1/safety-number";
 /** The digits for each of the two agents: almost 100 bits. */
 const DIGITS = 30;
 

@@ -7,7 +7,7 @@ import { isUserId } from "../addresses.js";
 import { fromBase64url, toBase64url } from "../util/base64url.js";
 import type { Member } from "../evidence/certified.js";
 
-const DOMAIN = "org.social-harness/edge/v2/user\0";
+const DOMAIN = "conclave/v1/user\0";
 const BASE32 = "abcdefghijklmnopqrstuvwxyz234567";
 
 /** The key in `Endpoint.values` of a device's user, once `@conclave/client/app` has looked it up. */

@@ -96,7 +96,7 @@ export type RegisterRequest = Message<"conclave.registry.v1.RegisterRequest"> & 
   principalId?: string | undefined;
 
   /**
-   * Ed25519 over "org.social-harness/edge/v1/register\0" and the canonical request.
+   * Ed25519 over "conclave/v1/register\0" and the canonical request.
    *
    * @generated from field: bytes proof = 5;
    */
