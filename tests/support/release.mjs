@@ -6,6 +6,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { archiveName } from "../../apps/cli/init/release_folder.mjs";
+import { manifest } from "../../apps/cli/shared/package.mjs";
 import "./cloudflare_limits/miniflare.mjs";
 import { Limits } from "./cloudflare_limits.mjs";
 import { temporaryFolder } from "./deployment.mjs";
@@ -23,14 +24,30 @@ export const limits = new Limits();
 process.env.LIMITS_FOLDER = limits.folder;
 process.once("exit", () => limits.close());
 
+/**
+ * Returns the path of a package's archive in a release folder, whatever its version.
+ * @param {string} release @param {string} name
+ */
+export function archiveIn(release, name) {
+  const pattern = archiveName(name).replace(manifest.version, "[0-9]*");
+  const found = fs.globSync(pattern, { cwd: release });
+  if (found.length === 1) return path.join(release, found[0]);
+  throw new Error(
+    `${release} must contain one archive of ${name}, but has ${found.length}. \`cargo xtask release\` writes such a folder.`,
+  );
+}
+
 export class UserMachine {
+  #release;
   #temporary = temporaryFolder();
   /** @type {Child[]} */
   #children = [];
   /** Where commands run. Its name has a space, as many users' folders do. */
   folder = path.join(this.#temporary.path, "my work");
 
-  constructor() {
+  /** @param {string} release The folder from which the machine installs packages. */
+  constructor(release = RELEASE) {
+    this.#release = release;
     const [PATH, TMPDIR, XDG_CONFIG_HOME] = ["bin", "tmp", "config"].map((name) =>
       path.join(this.#temporary.path, name),
     );
@@ -83,7 +100,7 @@ export class UserMachine {
   unpack(...names) {
     for (const name of names) {
       const folder = this.file(`node_modules/${name}`);
-      unpack(path.join(RELEASE, archiveName(name)), folder);
+      unpack(archiveIn(this.#release, name), folder);
       for (const dependency in JSON.parse(fs.readFileSync(path.join(folder, "package.json"), "utf8")).dependencies)
         this.link(dependency, folder);
     }
@@ -104,7 +121,7 @@ export class UserMachine {
   /** Makes a starter app, and continues in its folder. Its packages are links, because an install would take longer than a test. */
   async initStarter() {
     Object.assign(this.env, { WRANGLER_SEND_METRICS: "false", CLOUDFLARE_CF_FETCH_ENABLED: "false", NO_COLOR: "1" });
-    await this.unpack("conclave", "@conclave/client").run(0, "init", "app", "--from", RELEASE, "--no-install");
+    await this.unpack("conclave", "@conclave/client").run(0, "init", "app", "--from", this.#release, "--no-install");
     fs.renameSync(this.file("node_modules"), this.file("app/node_modules"));
     this.folder = this.file("app");
     this.linkDependencies();
