@@ -65,6 +65,7 @@ function startParts(endpoint: Endpoint): ClientParts {
     sources,
     people,
     unread,
+    values,
     closed,
   });
 

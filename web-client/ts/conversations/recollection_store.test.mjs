@@ -47,13 +47,12 @@ class Profile {
     const endpoint = {
       address: "agent:ann",
       state: { posts: [], connection: this.connection },
-      values: { update, delete: (key) => update(key, () => undefined) },
       clock: { startTimer },
       log: { onFailure: () => (error) => this.failures.push(error) },
     };
     const catalog = { get: async () => ({ posts: this.listed, invitations: new Map() }) };
     const store = new RecollectionStore(
-      { endpoint, catalog, closed, recollectionChanges: { report: () => undefined } },
+      { endpoint, catalog, closed, values: { update }, recollectionChanges: { report: () => undefined } },
       BEN,
     );
     return async (certified, pending = []) => {

@@ -125,25 +125,23 @@ export class RecollectionStore {
   }
 
   async #write(): Promise<void> {
-    const { endpoint, recollectionChanges } = this.#services;
+    const { values, recollectionChanges } = this.#services;
     this.#stopTimer();
     if (!this.#isDirty) return;
     // `Endpoint.forget` must leave nothing behind.
     if (await this.#isForgotten()) this.#current = new Recollection();
     const before = this.#stored;
     const wanted = this.#current;
+    const key = valueKey(RECOLLECTION, this.#address);
     this.#isWriting = true;
     try {
-      const written = await endpoint.values.update<RecollectionEntry[]>(
-        valueKey(RECOLLECTION, this.#address),
-        (stored) => {
-          const { entries } = new Recollection(stored).merge(before, wanted);
-          return entries.length > 0 ? entries : undefined;
-        },
-      );
+      const written = await values.update<RecollectionEntry[]>(key, (stored) => {
+        const { entries } = new Recollection(stored).merge(before, wanted);
+        return entries.length > 0 ? entries : undefined;
+      });
       this.#takeStored(written, wanted);
       // Another tab's `forget` can overtake this write.
-      if (written && (await this.#isForgotten())) await endpoint.values.delete(valueKey(RECOLLECTION, this.#address));
+      if (written && (await this.#isForgotten())) await values.update(key, () => undefined);
     } finally {
       this.#isWriting = false;
     }

@@ -3,6 +3,7 @@
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import type { Directory } from "../users/directory.js";
+import type { ValueCache } from "../users/value_cache.js";
 import type { Catalog } from "./catalog.js";
 import type { Changes } from "./changes.js";
 import type { People } from "./people.js";
@@ -24,6 +25,8 @@ export interface Services {
   /** Whose device each member is, and its state. */
   readonly people: People;
   readonly unread: Unread;
+  /** The cache through which `sources` reads stored values. */
+  readonly values: ValueCache;
   /** Aborts when the endpoint has ended. */
   readonly closed: AbortSignal;
 }

@@ -148,7 +148,7 @@ export class Unread {
     const announced = uncertified.filter(isRead).map(({ hash }) => hash);
     const open = new Set([...uncertified, ...deliveries].map(({ hash }) => hash));
     if (announced.length > 0)
-      await this.#endpoint.values.update<string[]>(valueKey(SEEN, address), (seen = []) => {
+      await this.#values.update<string[]>(valueKey(SEEN, address), (seen = []) => {
         const needed = seen.filter((hash, at) => open.has(hash) || at >= seen.length - SEEN_KEPT);
         return [...new Set([...needed, ...announced])].slice(-SEEN_MAX);
       });

@@ -30,6 +30,16 @@ export class ValueCache {
     return this.#reads.get(key, () => this.#values.get(key)) as Promise<T | undefined>;
   }
 
+  /**
+   * Like `Values.update`, but the next `get` returns the result even if this tab misses the event of its own write. A
+   * caller that writes whenever it reads an outdated value would otherwise never stop.
+   */
+  async update<T>(key: string, change: (current: T | undefined) => T | undefined): Promise<T | undefined> {
+    const written = await this.#values.update(key, change);
+    this.#reads.invalidate((one) => one === key);
+    return written;
+  }
+
   /** Stores a number, unless a larger one is stored. */
   async raise(key: string, wanted: number): Promise<void> {
     const change = (before = wanted): number => Math.max(before, wanted);
