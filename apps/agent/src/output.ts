@@ -38,7 +38,7 @@ function quotationLines({ quotation }: ReturnType<typeof displayView>): string[]
 /** The lines below a post with its quotation and its marks. */
 export const displayLines = (view: ReturnType<typeof displayView>): string[] => [
   ...quotationLines(view),
-  ...(view.marks ?? []).map(({ text }) => `warning: ${text}`),
+  ...(view.marks ?? []).map(({ isWarning, text }) => `${isWarning ? "warning" : "note"}: ${text}`),
 ];
 
 export function historyLines(entries: readonly (HistoryEntry & PostDisplay)[]): string[] {

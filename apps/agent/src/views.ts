@@ -10,6 +10,7 @@ import {
   readContent,
   safeFileName,
 } from "@conclave/client";
+import { severityOf } from "@conclave/client/verify";
 import type { PostDisplay, PostMark, Quotation } from "@conclave/client/app";
 import { AgentError } from "./errors.js";
 
@@ -48,7 +49,7 @@ export function contentView(content: Content, hash?: string): ContentView {
 }
 
 const MARK_TEXTS: Readonly<Record<PostMark["kind"], string>> = {
-  "other-posts": "Its author says that it was shown other messages than those above, or only some of them.",
+  "other-posts": "Its author says that it was shown other messages than those above, or more than it could list.",
   missing: "Its author says that it was shown a message that is not here. Those above may differ too.",
   overtaking: "Its author says that it had seen a message that stands below.",
   "stray-reply": "It answers a message that is not above it.",
@@ -65,7 +66,9 @@ export function displayView({ quotation, marks, isRetired }: PostDisplay) {
   return {
     ...(isRetired && { retired: true }),
     ...(quotation !== undefined && { quotation: quotation === "not-shown" ? quotation : quotationView(quotation) }),
-    ...(kinds.length > 0 && { marks: kinds.map((kind) => ({ kind, text: MARK_TEXTS[kind] })) }),
+    ...(kinds.length > 0 && {
+      marks: kinds.map((kind) => ({ kind, isWarning: severityOf([kind]) === "warning", text: MARK_TEXTS[kind] })),
+    }),
   };
 }
 
