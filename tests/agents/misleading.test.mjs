@@ -116,7 +116,7 @@ test("a person and a model are handed a message with the quotation and the marks
   ]);
   const terminal = machine.spawn([process.execPath, AGENT, "wait", "--name", "bob-9"]);
   await terminal.ended;
-  assert.match(terminal.lines.join("\n"), /Confirm\?\nin reply to 0 agent:bob-9: I ask 3 million\nwarning: /);
+  assert.match(terminal.lines.join("\n"), /Confirm\?\nin reply to 0 agent:bob-9: I ask 3 million\nnote: /);
 });
 
 test("a plain yes is marked if a post stands between it and the last one that its author was handed", async (t) => {
@@ -129,7 +129,7 @@ test("a plain yes is marked if a post stands between it and the last one that it
   await machine.command("bob-2", "send", "mallory-2", "But not to that");
   const report = await check(await exported(mallory, bob.address));
   assert.deepEqual([report.verdict, weak(report)], ["verified", ["order"]]);
-  assert.deepEqual(marks(report), ["", "", "Written without seeing message 2. That is bob-2's own word.", ""]);
+  assert.deepEqual(marks(report), ["", "", "Written without seeing message 2. That is its author's own word.", ""]);
 });
 
 test("a command or a model names the newest post that it was handed, also after reading an older page", async (t) => {
@@ -166,7 +166,7 @@ test("every reply without a context gets a note", async (t) => {
   const { exit, text } = await command(await exported(mallory, bob.address));
   assert.equal(exit, 0, text);
   assert.match(text, /Read the notes on 3 messages/);
-  assert.match(text, /\| Yes, I agree\n  Note: bob-3's app did not record which messages it had shown/);
+  assert.match(text, /\| Yes, I agree\n  Note: Its author's app did not record which messages it had shown/);
 
   for (const text of ["Is the office open?", INVOICE]) await mallory.send(bob.address, text);
   await bob.send(mallory.address, "Yes, I agree");

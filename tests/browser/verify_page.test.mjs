@@ -178,7 +178,7 @@ describe("the page that checks a history", () => {
     await enterKey(page, await fingerprintOf(await bob.registryKey()));
     await verdict(page, "verified", /Complete as of .*Read the note on message 3 before you rely on it/);
     assert.equal(await boxColour(page), "green");
-    assert.match(await page.locator(".outcome .warnings").textContent(), /Not certain for message 3/);
+    assert.match(await page.locator(".outcome .warnings").textContent(), /Check the note on message 3/);
     assert.match(
       await page.getByTestId("post").last().textContent(),
       /Is the office open\?YesNote: Written without seeing message 2\./,
@@ -262,7 +262,8 @@ describe("the page that checks a history", () => {
     await page.getByTestId("file").setInputFiles(files);
     await page.locator('[data-comparison="two-keys"]:focus', { hasText: "ben has different keys" }).waitFor();
     assert.equal(await colourOf(page.getByTestId("comparison").locator(".verdict"), "backgroundColor"), "yellow");
-    assert.deepEqual(await page.locator("#messages blockquote").allTextContents(), ["The price is 120"]);
+    assert.equal(await page.getByTestId("verdict").count(), 0);
+    assert.deepEqual(await page.locator("blockquote").allTextContents(), ["The price is 120", "The price is 12"]);
     await assertAccessibleInBothThemes(page);
   });
 

@@ -178,7 +178,12 @@ test("two files are compared only if both are valid and of one conversation, and
 test("a comparison warns if one name has two keys, and only then", async () => {
   const report = await check(sample, { key });
   const fileOf = (conversationId, ...members) => ({ ...report, result: { ...report.result, conversationId, members } });
-  const member = (name, x, user) => ({ agent: `agent:${name}`, publicKey: { ...key, x }, user });
+  const member = (name, x, user) => ({
+    agent: `agent:${name}`,
+    publicKey: { ...key, x },
+    user,
+    issuedAt: `2026-10-0${x}T12:00:00Z`,
+  });
   const shop = member("shop", "1");
   const reissued = member("shop", "2");
   const courier = member("courier", "3");
@@ -188,6 +193,7 @@ test("a comparison warns if one name has two keys, and only then", async () => {
   const forged = compare(fileOf("first", shop, courier), fileOf("second", reissued, courier));
   assert.deepEqual([forged.kind, forged.headline], ["two-keys", "shop has different keys in the two files"]);
   assert.match(forged.summary, /may be forged/);
+  assert.match(forged.notes[1], /^File 2: .* this key of shop since 2 October 2026/);
   const moved = compare(fileOf("first", shop, laptop), fileOf("second", shop, phone));
   assert.deepEqual([moved.kind, moved.headline], ["two-keys", "ann has different keys in the two files"]);
   assert.match(moved.summary, /two devices/);

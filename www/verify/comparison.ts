@@ -4,7 +4,7 @@
  *
  * A record's hash covers all earlier records. So two files agree up to the last hash that they share.
  */
-import { type Finding, markHidden, type Member, type Report } from "@conclave/client/verify";
+import { type Finding, markHidden, type Member, type Report, timeText } from "@conclave/client/verify";
 
 /** How two files relate. The words call them "file 1" and "file 2", because strangers chose their names. */
 export interface Comparison {
@@ -67,8 +67,18 @@ function withOtherKeys(one: readonly Member[], other: readonly Member[]): Member
   return [...one.filter((member) => hasOtherKey(member, other)), ...other.filter((member) => hasOtherKey(member, one))];
 }
 
+/** Says when a file's keys for these members were registered, so that a user can tell which is theirs. */
+function keysText({ result }: Report, members: readonly Member[]): string {
+  return members
+    .filter((member) => result?.members.includes(member))
+    .map(
+      (member) => `The server has known this key of ${markHidden(nameOf(member))} since ${timeText(member.issuedAt)}.`,
+    )
+    .join(" ");
+}
+
 /** A server's operator can issue any name again, and then forge a whole conversation that is valid by itself. */
-function twoKeys(members: readonly Member[], second: Report): Comparison {
+function twoKeys(members: readonly Member[], reports: readonly Report[]): Comparison {
   const names = [...new Set(members.map(nameOf))].sort().map((name) => markHidden(name));
   const who = new Intl.ListFormat("en-GB").format(names);
   const cause = members.every(({ user }) => user !== undefined)
@@ -77,13 +87,15 @@ function twoKeys(members: readonly Member[], second: Report): Comparison {
   return {
     kind: "two-keys",
     headline: `${who} ${names.length === 1 ? "has" : "have"} different keys in the two files`,
-    summary: `${cause} Before you rely on either file, ask ${who} which is theirs. The report below is only about file 1.`,
-    // The summary says since when the server has known each key.
-    notes: [`File 2: ${second.summary}`],
+    summary: `${cause} Before you rely on either file, ask ${who} which is theirs.`,
+    notes: reports.map((report, index) => `${noteOn(report, index)} ${keysText(report, members)}`),
     shared: 0,
     main: 0,
   };
 }
+
+/** Whether one of the files may be forged. Each of them can be green alone, so neither verdict may be shown. */
+export const isDisputed = ({ kind }: Comparison): boolean => kind === "conflict" || kind === "two-keys";
 
 export function compare(first: Report, second: Report): Comparison {
   const one = first.result;
@@ -97,7 +109,7 @@ export function compare(first: Report, second: Report): Comparison {
   if (first.fingerprint !== second.fingerprint)
     return unrelated("The files come from different servers", "The same names can stand for other people there.");
   const doubled = withOtherKeys(one.members, other.members);
-  if (doubled.length > 0) return twoKeys(doubled, second);
+  if (doubled.length > 0) return twoKeys(doubled, [first, second]);
   if (one.conversationId !== other.conversationId)
     return unrelated(
       "The files are of different conversations",

@@ -1,7 +1,7 @@
 /** The page that checks an exported history. It takes a file, its attached files, a key and perhaps a second export. Start at `check`. */
 import { checkExport, ConclaveError, type Report } from "@conclave/client/verify";
 import { byId } from "../shared/dom.js";
-import { compare } from "./comparison.js";
+import { compare, isDisputed } from "./comparison.js";
 import { SAMPLES, verifierModule } from "./embedded.js";
 import { picturesOf } from "./pictures.js";
 import { postsView } from "./posts.js";
@@ -74,11 +74,10 @@ function showOne({ file, report, pictures }: CheckedExport): Report {
 function showTwo(both: TwoExports): Report {
   const comparison = compare(both[0].report, both[1].report);
   const { file, report } = both[comparison.main];
-  // Each of two conflicting files can be green alone.
-  const isConflict = comparison.kind === "conflict";
-  const verdict = isConflict ? [] : [verdictView(file, report)];
+  const verdict = isDisputed(comparison) ? [] : [verdictView(file, report)];
   const posts = comparedPostsView(both, comparison);
-  show(file, report, [comparisonView(both, comparison), ...verdict, ...posts], isConflict ? [] : findingsView(report));
+  const findings = isDisputed(comparison) ? [] : findingsView(report);
+  show(file, report, [comparisonView(both, comparison), ...verdict, ...posts], findings);
   return report;
 }
 

@@ -52,7 +52,7 @@ export function comparisonView(both: TwoExports, { kind, headline, summary, note
 /** The messages that only one file has come first, because the reader is looking for them. */
 export function comparedPostsView(both: TwoExports, { kind, shared, main }: Comparison): HTMLElement[] {
   const { report, pictures } = both[main];
-  if (kind !== "longer" && kind !== "conflict") return postsView(report, pictures);
+  if (kind === "same" || kind === "unrelated") return postsView(report, pictures);
   return [
     ...both.flatMap((one, index) =>
       postsView(one.report, one.pictures, {

@@ -145,9 +145,9 @@ test("the headline names a replaced offer, also if the liar withholds his confir
   assert.match(headline, /none follows.*shown other messages.*retired or suspended before it signed$/);
 });
 
-test("a reply with `otherPosts` may only have followed more posts than it can list, and the report claims no more", () => {
-  const { headline, messages } = report([OFFER, ["ann", "Yes", { after: hash(1), otherPosts: true }]]);
-  for (const text of [headline, messages[1].marks[0].text]) assert.match(text, /shown other messages.* or only some/);
+test("a reply with `otherPosts` may only have followed more posts than it can list, and its warning says so", () => {
+  const { messages } = report([OFFER, ["ann", "Yes", { after: hash(1), otherPosts: true }]]);
+  assert.match(messages[1].marks[0].text, /changed after .* or were too many/);
 });
 
 for (const [name, noise] of Object.entries({
@@ -159,7 +159,7 @@ for (const [name, noise] of Object.entries({
     const explained = report([["ann", "Hello"], ...Array(12).fill(noise), CHEATED]);
     const { answer, details } = explained.findings.find(({ topic }) => topic === "order");
     assert.match(answer, /\b14\b/);
-    assert.match(details.join("\n"), /^Message 14: ann was shown other messages/m);
+    assert.match(details.join("\n"), /^Message 14: Messages before it changed .* Ask ann /m);
     assert.match(reportText(explained), /^Message 14, from ann:\n {2}\| Yes/m);
   });
 }

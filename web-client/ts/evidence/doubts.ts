@@ -29,8 +29,8 @@ const DOUBT_TEXTS: Readonly<Record<Exclude<Doubt, Note>, string | ((result: Veri
   // Something may have been said that is not in the file.
   unsigned: "not every member signed to the end",
   "open-end": openEndText,
-  "other-posts": "an author says that it was shown other messages or only some of these",
-  missing: "a reply may follow a message that is not above it",
+  "other-posts": "an author says that it was shown other messages than these",
+  missing: "a reply may answer a message that was replaced or withdrawn",
   "stray-reply": "a reply may follow a message that is not above it",
   unchecked: "it is not clear what a reply follows",
   "unsent-file": "a message names a file that it did not send",

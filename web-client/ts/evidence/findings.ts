@@ -6,7 +6,7 @@
 import { timeText } from "../rules/content/text.js";
 import type { Completeness, VerifiedExport } from "./verify.js";
 import { devicesFinding } from "./devices.js";
-import { rankFindings, shortlist } from "./doubts.js";
+import { isNote, rankFindings, shortlist } from "./doubts.js";
 import { type FileMatching, filesFinding } from "./files.js";
 import type { Mark, ReportedMessage } from "./messages.js";
 import { lookalikes, namesText } from "./names.js";
@@ -148,7 +148,8 @@ function order(messages: readonly ReportedMessage[]): Finding[] {
   if (details.length > 0) {
     const why =
       "Messages often cross by chance. A member can also slip one in before a reply, or replace one that the others have read but not yet signed.";
-    return [{ ...asked, support: "partial", doubts, answer: `Not certain for ${which}`, details: [...details, why] }];
+    const answer = doubts.every(isNote) ? `Check the note on ${which}` : `In doubt for ${which}`;
+    return [{ ...asked, support: "partial", doubts, answer, details: [...details, why] }];
   }
   if (messages.length === 0 || messages.some(({ written }) => written === undefined)) return [];
   const how = "Each author signed which messages its own follows. That does not prove that it read them.";

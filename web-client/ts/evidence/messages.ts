@@ -70,25 +70,27 @@ const DISGUISE_TEXTS: Readonly<Record<Disguise, string>> = {
   "false-file": "text that only looks like a file. To a program it is none.",
 };
 
+const OWN_WORD = "That is its author's own word.";
+
 function markText(mark: PostMark, author: string, number: number): string {
   switch (mark.kind) {
     case "other-posts":
-      return `${author} was shown other messages than those before it in this file, or only some of them. That is ${author}'s own word.`;
+      return `Messages before it changed after its author was shown them, or were too many to record. ${OWN_WORD} Ask ${author} what it answers.`;
     case "missing":
-      return `${author} says that it followed a message which is not before it in this file. The ones before it may also differ from what ${author} was shown.`;
+      return `Written after a message that is not before it in this file, and that may have been replaced or withdrawn. ${OWN_WORD} Ask ${author} what it answers.`;
     case "crossed": {
       const more = mark.last === mark.first ? "" : `, and perhaps others up to ${mark.last}`;
-      return `Written without seeing message ${mark.first}${more}. That is ${author}'s own word.`;
+      return `Written without seeing message ${mark.first}${more}. ${OWN_WORD}`;
     }
     case "overtaking":
-      return `Written after message ${mark.first}, which is not before it in this file. That is ${author}'s own word.`;
+      return `Written after message ${mark.first}, which is not before it in this file. ${OWN_WORD}`;
     case "reordered":
-      return `${author}'s app showed the messages in the order ${mark.order.join(", ")}. That is ${author}'s own word.`;
+      return `Its author's app showed the messages in the order ${mark.order.join(", ")}. ${OWN_WORD}`;
     case "unchecked":
       return `This check cannot tell whether ${author} was shown the messages before it.`;
     case "no-context":
       return mark.meant === undefined
-        ? `${author}'s app did not record which messages it had shown, so this may not answer those above it.`
+        ? "Its author's app did not record which messages it had shown, so this may not answer those above it."
         : `May have been written before message ${number - 1}, as a reply to message ${mark.meant}. It does not say which.`;
     case "stray-reply":
       return "Answers a message which is not before it in this file.";

@@ -294,7 +294,7 @@ function markText(mark: PostMark, name: string | undefined): string {
     number === undefined ? otherwise : `#${number}`;
   switch (mark.kind) {
     case "other-posts":
-      return `${saw} other posts than those above, or only some of them. This may not be an answer to them.`;
+      return `${saw} other posts than those above, or more than a post can list. This may not be an answer to them.`;
     case "missing":
       return `${saw} a post that is not here. This may not be an answer to those above.`;
     case "crossed": {

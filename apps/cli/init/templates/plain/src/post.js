@@ -4,7 +4,7 @@ import { textBlocks } from "@conclave/client";
 
 /** What an author had seen is only that author's word, so no mark states it as a fact. */
 const MARKS = {
-  "other-posts": "The sender reports having seen other posts than those above, or only some of them.",
+  "other-posts": "The sender reports having seen other posts than those above, or more than a post can list.",
   missing: "The sender reports having seen a post that is not here.",
   crossed: "The sender may not have seen every post above.",
   overtaking: "This may answer a post below.",
