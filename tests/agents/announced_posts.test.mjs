@@ -302,6 +302,19 @@ for (const loadsIt of [false, true])
     assert.deepEqual(marks, loadsIt ? [] : [{ kind: "crossed", first: 3, last: 6 }]);
   });
 
+test("a correction stays buried below a post of her own, so each of her replies gets a note", async (t) => {
+  const { group, ben, ann } = await meet(t);
+  for (const text of [OFFER, LOWER_OFFER, "A clause", QUESTION]) await ben.endpoint.send(group, post(text));
+  await ann.close();
+  await ann.open({ rowsPerPage: 2 });
+  await ann.row(QUESTION, "certified");
+  await ann.view.send("Let me think");
+  await ann.row("Let me think", "certified");
+  await ann.view.send(YES);
+  assert.partialDeepStrictEqual((await ann.row(YES, "certified")).marks, [{ kind: "crossed" }]);
+  assert.equal(ann.view.get().gap, "unread");
+});
+
 test("a correction stays buried although a tab that nobody looks at has loaded it", async (t) => {
   const { group, ben, ann: hidden } = await meet(t);
   await ben.endpoint.send(group, post(OFFER));

@@ -187,6 +187,7 @@ test("marking unread posts above her own post as read marks no further post of h
   await view.load();
   await view.send("first");
   await view.markRead((await view.load()).rows);
+  assert.equal((await view.load()).gap, undefined);
   await view.send("second");
   const own = (await view.load()).rows.filter(({ mine }) => mine);
   assert.deepEqual(

@@ -214,7 +214,7 @@ test("a page reads 300 unread posts from the inbox with five calls, and marks th
   assert.equal(page.list.get().conversations[0].unread, 0);
 });
 
-test("another tab's note reaches the view, and the list reads no line for it", async (t) => {
+test("another tab's recollection reaches the view, and the list reads no line for it", async (t) => {
   const { world, engine, authors } = await readerWith(1);
   const { view } = openPage(engine, authors[0]);
   await world.pass(SOON);

@@ -1,6 +1,6 @@
 /**
- * A "yes" is evidence only if it says what its author had seen. So this file adds a *context* to what a person sends: the time, and the
- * posts that she was shown. It then writes the post to the engine's outbox, which survives a crash.
+ * Sends a post from a view. It adds a *context* with the time and the posts that had reached the author, because a "yes"
+ * is evidence only together with those. It then writes the post to the engine's outbox, which survives a crash.
  */
 import type { Endpoint } from "../endpoint/endpoint.js";
 import { withContext } from "../rules/content/context.js";
@@ -33,7 +33,7 @@ function bodyOf(content: string | Content, hasFiles: boolean): Content {
   throw new ConclaveError("content-invalid", "the post has neither a part nor a file");
 }
 
-/** The facts for a context that a view must look up. */
+/** What a view must look up, in addition to its rows, to write a context. */
 export type Recalled = Pick<Shown, "changed" | "absent" | "lastRead">;
 
 /** What a send needs of its view. */

@@ -12,9 +12,12 @@ import { useLive } from "./use_live.js";
 
 /** How to use a conversation. */
 export interface UseConversationOptions {
-  /** Marks the rendered rows as read whenever the page is visible. */
+  /** Marks the rendered rows as read whenever the page is visible. It first loads older unread posts, up to 500 rows. */
   readonly markRead?: boolean;
 }
+
+/** Another member chooses how many unread posts there are. */
+const UNREAD_ROWS_MAX = 500;
 
 const checkOptions = /* @__PURE__ */ optionCheck<UseConversationOptions>({ markRead: true });
 
@@ -75,14 +78,17 @@ export function useConversation(
   const snapshot = useLive(view, initial);
   const actions = useMemo(() => actionsOf(view, snapshot.rows, snapshot.error), [view, snapshot.rows, snapshot.error]);
   const isDue = options.markRead === true && snapshot.unread > 0;
+  const mustLoadUnread = snapshot.gap === "unread" && snapshot.rows.length < UNREAD_ROWS_MAX;
   useEffect(() => {
     if (!isDue || endpoint === undefined) return undefined;
+    // `markRead` covers the older pages too, so their unread posts must get rows first.
+    if (mustLoadUnread) return void actions.loadOlder();
     // After a failure the rows stay unread, which the app shows.
     const mark = (): void =>
       void (document.hidden || actions.markRead().catch(endpoint.log.onFailure("marking posts as read")));
     mark();
     document.addEventListener("visibilitychange", mark);
     return () => document.removeEventListener("visibilitychange", mark);
-  }, [endpoint, isDue, actions, snapshot.unread]);
+  }, [endpoint, isDue, mustLoadUnread, actions, snapshot.unread]);
   return useMemo(() => ({ ...snapshot, ...actions }), [snapshot, actions]);
 }

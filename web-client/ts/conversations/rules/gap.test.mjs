@@ -21,10 +21,8 @@ test("a post in an older page is a gap until it is marked as read", () => {
   assert.deepEqual([gapOf(UNREAD_ABOVE), gapOf(PAGE)], ["unread", undefined]);
 });
 
-test("in an app that marks nothing as read, an own post closes the gap unless it says that it missed older posts", () => {
-  const gapBelow = (...marks) => gapOf({ ...UNREAD_ABOVE, rows: [{ entry: { position: 9 } }, { mine: true, marks }] });
-  assert.deepEqual([gapBelow(), gapBelow({ kind: "crossed", first: 10 })], [undefined, undefined]);
-  assert.deepEqual([gapBelow({ kind: "crossed", first: 9 }), gapBelow({ kind: "unchecked" })], ["unread", "unread"]);
+test("an own post does not close the gap, because it may have been written below that gap too", () => {
+  assert.equal(gapOf({ ...UNREAD_ABOVE, rows: [{ mine: true, marks: [] }] }), "unread");
 });
 
 test("no older page is offered for a preview, although its gap is above the first row", () => {

@@ -2,13 +2,12 @@
  * A post that is written below a gap in the rows gets a note, so a page must tell the user how to close the gap. This
  * file finds unread posts that are *buried* in an older page, and names the cause of a gap. Does no I/O.
  */
-import type { PostMark } from "../../rules/display/types.js";
 import type { MemberFacts } from "./membership.js";
 import type { ConversationSnapshot, Row } from "./types.js";
 import { type Arrival, heldOf } from "./unread.js";
 
 interface Loaded<Delivery extends Arrival = Arrival> {
-  readonly rows: readonly Pick<Row, "followsGap" | "mine" | "marks" | "entry">[];
+  readonly rows: readonly Pick<Row, "followsGap">[];
   readonly entries: readonly Arrival[];
   readonly preview: readonly Arrival[];
   readonly hasOlder: boolean;
@@ -23,26 +22,14 @@ export function buriedOf<Delivery extends Arrival>(
   loaded: Loaded<Delivery>,
   held = heldOf(loaded.members),
 ): Delivery | undefined {
-  const { rows, entries, hasOlder, hasNewer, unread, allDeliveries } = loaded;
+  const { entries, hasOlder, hasNewer, unread, allDeliveries } = loaded;
   if (!hasOlder) return undefined;
   const first = allDeliveries.find(({ author, hash }) => unread.has(hash) || held.includes(author));
   if (first === undefined || entries.findLast(({ hash }) => hash === first.hash)) return undefined;
-  if (hasAnswerToOlder(rows)) return undefined;
   if (!hasNewer) return first;
   // A delivery has no position, so only a later one among the entries shows that it is above them.
   const hashes = new Set(entries.map(({ hash }) => hash));
   return allDeliveries.some(({ hash }) => hashes.has(hash) && unread.has(hash)) ? first : undefined;
-}
-
-/**
- * Whether one of the user's own rows says that the posts above the rows had reached the user. That is the only sign in
- * an app that never marks posts as read.
- */
-function hasAnswerToOlder(rows: Loaded["rows"]): boolean {
-  const postsAbove = rows[0]?.entry?.position ?? Infinity;
-  const missesOlder = (mark: PostMark): boolean =>
-    mark.kind === "unchecked" || (mark.kind === "crossed" && mark.first !== undefined && mark.first <= postsAbove);
-  return rows.some(({ mine, marks }) => mine && !marks.some(missesOlder));
 }
 
 /** Returns the cause of the gap in the rows, if they have one. */

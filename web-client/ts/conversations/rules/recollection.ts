@@ -80,7 +80,7 @@ function compare(sequence: Sequence, posts: readonly PostIdentity[]): Recollecti
 function afterShowing(entry: RecollectionEntry, { total, pending }: Tail): RecollectionEntry[] {
   // Another tab may be ahead of this one.
   if (!isSequence(entry) || entry.start !== total) return [entry];
-  // A rest of pending posts would claim to be their author's very next ones.
+  // A `pending` entry is kept whole, because its remainder would claim to be the author's very next posts.
   return compare(entry, pending).map((rest) => (rest.kind === "pending" ? entry : rest));
 }
 

@@ -139,11 +139,13 @@ test("a post in a preview is not called a replacement for what the gap lacks", (
   assert.deepEqual(kindsOf(YES, rowsOf([...certified([HELLO]), ...preview], { belowGap: preview[0] })), ["unchecked"]);
 });
 
-test("a page without the start does not call a listed post missing that may be above it", () => {
+test("a page without the start does not judge a list of posts that may reach above it", () => {
   const yes = yesBelow([], [FIVE, ACCEPT]);
   const history = certified([FIVE, ACCEPT, yes]);
   assert.deepEqual(kindsOf(yes, rowsOf(history.slice(1), { start: 1 })), ["unchecked"]);
   assert.deepEqual(kindsOf(yes, rowsOf(history, { start: 1 })), []);
+  const belowSlipped = certified([THREE, FIVE, ACCEPT, yes]).slice(1);
+  assert.deepEqual(kindsOf(yes, rowsOf(belowSlipped, { start: 1 })), ["unchecked"]);
 });
 
 test("a page without the start does not pass off a missing post as a crossing", () => {

@@ -36,6 +36,7 @@ export function withContext(content: string | Content, context: PostContext): Co
   const parts: Content = typeof content === "string" ? [{ type: "text", text: content }] : content;
   const earlier = readContext(parts);
   const { at, after, announced = [], meanwhile = [], otherPosts, replyTo = earlier?.replyTo } = context;
+  // Only an empty list is left out. Anything else that plain JavaScript passes, even `null`, is validated below.
   const value = {
     conclave: "context",
     at,
@@ -49,7 +50,7 @@ export function withContext(content: string | Content, context: PostContext): Co
   if (readContext([part]) === undefined)
     throw new ConclaveError(
       "content-invalid",
-      "a context needs `at` in milliseconds and `after` as a post's `hash` or `null`, and lists at most 64 different hashes",
+      "a context needs `at` in milliseconds and `after` as a post's `hash` or `null`. Its lists hold at most 64 different hashes, and `otherPosts` is `true` or absent",
     );
   return [...(earlier === undefined ? parts : parts.slice(0, -1)), part];
 }

@@ -23,8 +23,8 @@ export interface PostContext {
   /** The date that the author gives the post, in milliseconds since the epoch. It can be false. */
   readonly at: number;
   /**
-   * The `hash` of the last **certified** post of another member that had reached the author, or `null` if there was
-   * none. It stands for every post above it. An uncertified post cannot, because those above it can still be replaced.
+   * The `hash` of a **certified** post up to which every post had reached the author, or `null`. That is normally the
+   * last such post of another member. It must be certified, because posts above an uncertified one can be replaced.
    *
    * Take it when the user starts typing. Otherwise a post that arrives just before the Enter key counts as reached.
    */

@@ -20,10 +20,11 @@ export function orderMarks(transcript: Transcript, index: number, context: PostC
   const notFound = (kind: NotFound): PostMark[] => [{ kind: transcript.isBelowGap(index) ? "unchecked" : kind }];
   const anchor = anchorOf(transcript, index, context.after);
   if (typeof anchor === "string") return notFound(anchor);
+  // The listed posts, or one that was slipped in among them, may be above the loaded ones.
+  if (anchor < 0 && !transcript.hasStart && (context.announced || context.meanwhile)) return notFound("unchecked");
   const announced = indexesOf(transcript, context.announced);
   const meanwhile = indexesOf(transcript, context.meanwhile);
-  if (announced === undefined || meanwhile === undefined)
-    return notFound(anchor < 0 && !transcript.hasStart ? "unchecked" : "missing");
+  if (announced === undefined || meanwhile === undefined) return notFound("missing");
   return [
     ...crossing(transcript, index, anchor, new Set(announced)),
     ...overtaking(transcript, index, [...announced, ...meanwhile]),
@@ -91,8 +92,9 @@ function overtaking(transcript: Transcript, index: number, listed: readonly numb
 function reordering(transcript: Transcript, shown: readonly number[]): PostMark[] {
   const sorted = shown.toSorted((one, other) => one - other);
   const hasMoved = (one: number, place: number): boolean => one !== sorted[place];
+  if (!shown.some(hasMoved)) return [];
   const moved = shown.slice(shown.findIndex(hasMoved), shown.findLastIndex(hasMoved) + 1);
-  return moved.length === 0 ? [] : [{ kind: "reordered", order: moved.map((one) => transcript.numberOf(one)) }];
+  return [{ kind: "reordered", order: moved.map((one) => transcript.numberOf(one)) }];
 }
 
 /** A post that is slipped in before a reply leaves two of its author's posts where the reader expects one. */
