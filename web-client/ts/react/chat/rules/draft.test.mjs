@@ -64,13 +64,26 @@ test("neither a leftover space nor a letter typed while the view loads fixes wha
 
 test("blanks are not sent, and the longest text that is offered fits into a post", () => {
   assert.equal(typed(" \n").submit([]), undefined);
-  let length = 32_768;
-  while (!typed("x".repeat(length)).canSubmit) length -= 1;
-  assert.ok(length > 29_000);
   const hashes = Array.from({ length: 66 }, (_, index) => `pit_${String(index).padStart(43, "0")}`);
   const [after, replyTo, first, ...meanwhile] = hashes;
-  const post = withContext("x".repeat(length), { at: Date.now(), after, announced: [first], meanwhile, replyTo });
-  assert.ok(encodeContent(post).length <= 32_768);
+  // A file without a media type is sent with this one.
+  const fields = { conclave: "file", type: "application/octet-stream", size: 26_214_400, key: "A".repeat(43) };
+  const partOf = ({ name }) => ({
+    type: "data",
+    value: { ...fields, name, sha256: "0".repeat(64), digest: "0".repeat(64) },
+  });
+  for (const [count, lengthMin] of [
+    [0, 29_000],
+    [20, 22_000],
+  ]) {
+    const files = Array.from({ length: count }, () => new File([], "Übersicht.pdf"));
+    let length = 29_300;
+    while (!typed("x".repeat(length)).edit({ files }, []).canSubmit) length -= 1;
+    assert.ok(length > lengthMin && length < 29_300);
+    const body = [{ type: "text", text: "x".repeat(length) }, ...files.map(partOf)];
+    const post = withContext(body, { at: Date.now(), after, announced: [first], meanwhile, replyTo });
+    assert.ok(encodeContent(post).length <= 32_768);
+  }
 });
 
 test("a card's reply is sent once, also before its row has come, and leaves the field alone", () => {

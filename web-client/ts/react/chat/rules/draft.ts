@@ -10,6 +10,9 @@ import type { Row } from "../../../conversations/rules/types.js";
 /** The room that a post's context and framing take, if the context lists 64 hashes. */
 const CONTEXT_BYTES = 3_500;
 
+/** The room that a file's part takes, besides its name and media type. */
+const FILE_PART_BYTES = 320;
+
 /** A send can end before its reply has a row, if she has left the chat. Only the last few must be remembered. */
 const REPLIED_MAX = 16;
 
@@ -73,7 +76,9 @@ export class Draft {
   }
 
   get isTooLong(): boolean {
-    return new TextEncoder().encode(JSON.stringify(this.text)).length > CONTENT_BYTES_MAX - CONTEXT_BYTES;
+    const texts = JSON.stringify([this.text, ...this.files.map(({ name, type }) => name + type)]);
+    const bytes = new TextEncoder().encode(texts).length + this.files.length * FILE_PART_BYTES;
+    return bytes > CONTENT_BYTES_MAX - CONTEXT_BYTES;
   }
 
   get canSubmit(): boolean {

@@ -5,7 +5,10 @@
  */
 import type { Sighting } from "../rules/read_progress.js";
 
-/** One pixel of the tallest post. With a threshold of 0, an element that only touches an edge would count. */
+/**
+ * The visible fraction that counts as being on the screen. It is small enough for one pixel of a very tall post, but not
+ * 0, which would also count an element that only touches an edge.
+ */
 const THRESHOLD = 0.000_01;
 /** No event says that a parent's `visibility` or `opacity` has changed. */
 const POLL_MS = 200;
