@@ -154,6 +154,12 @@ test("a command or a model names the newest post that it was handed, also after 
   await call("history", { address: mallory.address, before: 2 });
   await call("send", { to: mallory.address, text: "No" });
   assert.equal(await claimed(), question.hash);
+
+  // A second model does not inherit what the first was handed.
+  const second = await connect(t, server, REVISIONS["2026-07-28"]);
+  await second.call("history", { address: mallory.address, before: 1 });
+  await second.call("send", { to: mallory.address, text: "Yes" });
+  assert.equal(await claimed(), offer.hash);
 });
 
 test("every reply without a context gets a note", async (t) => {

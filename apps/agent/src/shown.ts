@@ -15,7 +15,10 @@ import { historyPage } from "./operations.js";
 /** Beyond this many conversations, a process forgets the oldest and relies on its file. */
 const CONVERSATIONS_MAX = 16_384;
 
-/** Who gets the posts: the output of a command, or a model through MCP. A post that `wait` prints has not reached the model. */
+/**
+ * Who gets the posts: the output of a command, or a model through MCP. A post that `wait` prints has not reached the model.
+ * A post that `serve` hands to a program counts for both, even if the program then fails.
+ */
 type Reader = "command" | "mcp";
 
 interface Newest {
@@ -23,7 +26,7 @@ interface Newest {
   readonly hash: string;
 }
 
-function readNewest(file: string): Newest | undefined {
+function readFile(file: string): Newest | undefined {
   try {
     const [, position, hash] = /^(\d+) (pit_[\w-]{43})$/.exec(fs.readFileSync(file, "utf8")) ?? [];
     return hash === undefined ? undefined : { position: Number(position), hash };
@@ -31,6 +34,15 @@ function readNewest(file: string): Newest | undefined {
     if ((error as NodeJS.ErrnoException).code !== "ENOENT") logFailure("warn", "reading the last shown post", error);
     return undefined;
   }
+}
+
+/** Returns the post that a file names, unless it is before the position `min`. */
+async function readNewest(endpoint: Endpoint, address: Address, file: string, min = 0): Promise<Newest | undefined> {
+  const stored = endpoint.storeFile === undefined ? undefined : readFile(file);
+  if (stored === undefined || stored.position < min) return undefined;
+  // The file may be left over from a store that was deleted.
+  const { entries } = await historyPage(endpoint, address, 1, stored.position + 1);
+  return entries[0]?.hash === stored.hash ? stored : undefined;
 }
 
 export class Shown {
@@ -53,34 +65,27 @@ export class Shown {
     if (last === undefined) return;
     const { position } = await endpoint.proof(address, last.postId, { author: last.author });
     const file = await this.#fileOf(endpoint, address);
-    const before = await this.#newest(endpoint, address, file);
-    if (before !== undefined && before.position > position) return;
+    const newest = { position, hash: last.hash };
+    if ((this.#own.get(file)?.position ?? -1) >= position) return;
     this.#own.delete(file);
-    this.#own.set(file, { position, hash: last.hash });
+    this.#own.set(file, newest);
     for (const oldest of [...this.#own.keys()].slice(0, -CONVERSATIONS_MAX)) this.#own.delete(oldest);
-    if (endpoint.storeFile !== undefined) this.#write(file, `${position} ${last.hash}`);
+    if (endpoint.storeFile !== undefined && !(await readNewest(endpoint, address, file, position)))
+      this.#write(file, newest);
   }
 
   /** Returns the context of a new post. Take it before an upload, during which further messages may be handed out. */
   async context(endpoint: Endpoint, to: Address): Promise<PostContext> {
-    const newest = await this.#newest(endpoint, to, await this.#fileOf(endpoint, to));
+    const file = await this.#fileOf(endpoint, to);
+    const newest = this.#own.get(file) ?? (await readNewest(endpoint, to, file));
     return { at: await endpoint.checkedNow(), after: newest?.hash ?? null };
   }
 
-  async #newest(endpoint: Endpoint, address: Address, file: string): Promise<Newest | undefined> {
-    if (this.#own.has(file) || endpoint.storeFile === undefined) return this.#own.get(file);
-    const stored = readNewest(file);
-    if (stored === undefined) return undefined;
-    // The file may be left over from a store that was deleted.
-    const { entries } = await historyPage(endpoint, address, 1, stored.position + 1);
-    return entries[0]?.hash === stored.hash ? stored : undefined;
-  }
-
-  #write(file: string, line: string): void {
+  #write(file: string, { position, hash }: Newest): void {
     try {
       const draft = `${file}.${randomUUID()}`;
       fs.mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 });
-      fs.writeFileSync(draft, line, { mode: 0o600 });
+      fs.writeFileSync(draft, `${position} ${hash}`, { mode: 0o600 });
       fs.renameSync(draft, file);
     } catch (error) {
       // The message must be handed out regardless, and every later one would repeat the warning.
