@@ -34,9 +34,9 @@ try {
 
 // Functions for `Member.run`. Both releases run them, so they may use only stable APIs.
 
-const sendWithFile = async (endpoint, { to, text, fileText, after }, { withContext }) => {
+const sendWithFile = async (endpoint, { to, text, fileText, named }, { withContext }) => {
   const file = await endpoint.attach(new File([fileText], "offer.txt", { type: "text/plain" }));
-  const context = { at: await endpoint.checkedNow(), after, ...(after !== null && { replyTo: after }) };
+  const context = { at: await endpoint.checkedNow(), ...named };
   const content = withContext([{ type: "text", text }, file], context);
   const { hash } = await endpoint.send(to, content, { until: "certified" });
   return { hash, content };
@@ -57,9 +57,9 @@ const exportConfirmed = async (endpoint, address) => {
   return { file: await exported.text(), missing: exported.missing };
 };
 
-const verifyExport = async (endpoint, file) => {
-  const { verify } = await import("@conclave/client/verify");
-  return verify(file, await endpoint.registryKey());
+const check = async (endpoint, file) => {
+  const { checkExport } = await import("@conclave/client/verify");
+  return checkExport(new Blob([file]), { key: await endpoint.registryKey() });
 };
 
 for (const backend of Object.keys(releases)) {
@@ -92,12 +92,14 @@ for (const backend of Object.keys(releases)) {
         const ben = await open(responder, `ben-${index}`);
 
         const posts = [];
-        for (const [author, reader, text] of [
-          [ann, ben, "Here is my offer."],
-          [ben, ann, "Agreed. Here is my copy."],
+        for (const [author, reader, text, contextOf] of [
+          [ann, ben, "Here is my offer.", () => ({ after: null })],
+          [ann, ben, "And my terms.", () => ({ after: null })],
+          [ben, ann, "Agreed.", ([offer, terms]) => ({ after: null, announced: [offer], meanwhile: [terms] })],
+          [ann, ben, "Thank you.", ([, , agreed]) => ({ after: agreed, replyTo: agreed })],
         ]) {
-          const after = posts.at(-1)?.hash ?? null;
-          const post = await author.run(sendWithFile, { to: reader.address, text, fileText: FILE_TEXT, after });
+          const named = contextOf(posts.map(({ hash }) => hash));
+          const post = await author.run(sendWithFile, { to: reader.address, text, fileText: FILE_TEXT, named });
           posts.push(post);
           assert.deepEqual(await reader.run(receiveWithFile), { content: post.content, fileText: FILE_TEXT });
           await until("both members to have the post", async () => {
@@ -112,8 +114,13 @@ for (const backend of Object.keys(releases)) {
         ]) {
           const { file, missing } = await exporter.run(exportConfirmed, verifier.address);
           assert.deepEqual(missing, []);
-          const result = await verifier.run(verifyExport, file);
-          assert.equal(result.verified, true, result.reason);
+          const { verdict, headline, messages, result } = await verifier.run(check, file);
+          assert.equal(verdict, "verified", headline);
+          // These notes show that the verifier has understood every context and every file part.
+          assert.deepEqual(
+            messages.map(({ marks }) => marks.map(({ kind }) => kind).join()),
+            ["unchecked-file", "unchecked-file", "crossed,unchecked-file", "unchecked-file"],
+          );
           assert.deepEqual(
             result.posts.map(({ hash, content }) => ({ hash, content })),
             posts,
