@@ -8,7 +8,8 @@ import { sampleWith, startProgram } from "../support/samples.mjs";
 
 const PRINT_VERDICT = `
   import { checkExport } from "@conclave/client/verify";
-  console.log("verdict:", (await checkExport(evidence, { key: await alice.registryKey() })).verdict);`;
+  console.log("verdict:", (await checkExport(evidence, { key: await alice.registryKey() })).verdict);
+`;
 
 test("the README's two programs talk, with only their port changed, on the backend alone", async (t) => {
   const machine = new Machine();
@@ -17,7 +18,10 @@ test("the README's two programs talk, with only their port changed, on the backe
   // Bob's program does not say when it has registered.
   await (await machine.member("bob")).close();
   startProgram(machine, sampleWith("README.md", "serve(bob"));
-  const alice = startProgram(machine, sampleWith("README.md", "alice.export") + PRINT_VERDICT);
+  const alice = startProgram(
+    machine,
+    sampleWith("README.md", "alice.export").replace("await alice.close", `${PRINT_VERDICT}$&`),
+  );
   await alice.line(/Noted: We ship on Friday/);
   assert.equal(await alice.line(/^verdict: /), "verdict: verified");
 });

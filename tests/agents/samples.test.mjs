@@ -126,7 +126,8 @@ const SCRIPTS = {
       await alice.send("agent:bob", "Do you agree?");
       await bob.send("agent:alice", "Yes");
       const file = await alice.export("agent:bob", { confirm: true });
-      await stage.run(code, { file, registryKey: await alice.registryKey() });
+      const { fingerprintOf } = await stage.load("@conclave/client/verify");
+      await stage.run(code, { file, fingerprint: await fingerprintOf(await alice.registryKey()) });
       await stage.prints(/\d+ no-context /);
     },
   },

@@ -67,7 +67,10 @@ test("messages that cross in a pair are green, with a note on the second", async
   const report = await checkExport(await exportOf(views[0]), { key });
   assert.deepEqual([report.verdict, kindsOf(report)], ["verified", [[], [], ["crossed"], []]]);
   assert.doesNotMatch(report.headline, /but/);
-  assert.match(report.advice.join("\n"), /^Complete as of .*\nRead the note on message 3 before you rely on it\.$/);
+  assert.match(
+    report.advice.join("\n"),
+    /^Complete as of .*\nRead the note on message 3 before you rely on that message\.$/,
+  );
 });
 
 test("messages that cross in a group of four are green, and an absent member makes the file grey", async () => {

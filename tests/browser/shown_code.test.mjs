@@ -28,7 +28,7 @@ describe("the code that we show", () => {
   const readmeApp = (version) =>
     sampleWith("README.md", "alice.export")
       .replace("http://127.0.0.1:8787", suite.deployment.url)
-      .replace(/^.*alice\.(send|export).*$/gm, "")
+      .replace(/^.*alice\.(send|export|close).*$/gm, "")
       .replace("break;", "")
       .replace("console.log(", `console.log("${version}", `)
       .replace(/^for await [^]*/m, (loop) => `(async () => {${loop}})();\nwindow.version = "${version}";`)
@@ -253,16 +253,18 @@ describe("the code that we show", () => {
     const inbox = await visitApp(context, "inbox", 'import { Inbox } from "./Inbox.jsx";', "<Inbox />");
     await isRegistered("reader");
     await send("reader", "hello");
-    await inbox.getByText("1 unread").waitFor();
+    // These push the first post out of the newest page, so the hook must load it before marking it as read.
+    await Promise.all(Array.from({ length: 50 }, () => send("reader", "more")));
+    await inbox.getByText("51 unread").waitFor();
 
     const imports = `import { ConclaveProvider } from "@conclave/client/react"; import { Transcript } from "./Transcript.jsx";`;
     const transcript = `<ConclaveProvider ${props}><Transcript address="agent:bob" /></ConclaveProvider>`;
     await (await visitApp(context, "transcript", imports, transcript))
       .getByText("agent:bob (certified) #1hello")
       .waitFor();
-    await inbox.getByText("1 unread").waitFor({ state: "hidden" });
+    await inbox.getByText("unread").waitFor({ state: "hidden" });
     await choose(inbox);
-    await shows(inbox, "hello");
+    await shows(inbox, ...Array(50).fill("more"));
     await assertAccessible(inbox, { except: ["document-title", "html-has-lang"] });
   });
 

@@ -176,7 +176,7 @@ describe("the page that checks a history", () => {
     await choose(page, await (await mallory.export(bob.address, { confirm: true })).text());
     await verdict(page, "intact");
     await enterKey(page, await fingerprintOf(await bob.registryKey()));
-    await verdict(page, "verified", /Complete as of .*Read the note on message 3 before you rely on it/);
+    await verdict(page, "verified", /Complete as of .*Read the note on message 3 before you rely on that message/);
     assert.equal(await boxColour(page), "green");
     assert.match(await page.locator(".outcome .warnings").textContent(), /Check the note on message 3/);
     assert.match(
@@ -196,7 +196,7 @@ describe("the page that checks a history", () => {
       assert.deepEqual(await boxLines(page), [
         "These 3 messages, in this order, are signed by bob and mallory, but bob has not confirmed that none follows",
         "Later messages may be missing. Ask bob for their export.",
-        "Read the note on message 3 before you rely on it.",
+        "Read the note on message 3 before you rely on that message.",
       ]);
       assert.deepEqual([await boxColour(page), await boxSign(page)], ["grey", "?"]);
       assert.equal(await page.locator(".partial, .warning, .marked").count(), 0);
@@ -260,7 +260,7 @@ describe("the page that checks a history", () => {
 
     const page = await open();
     await page.getByTestId("file").setInputFiles(files);
-    await page.locator('[data-comparison="two-keys"]:focus', { hasText: "ben has different keys" }).waitFor();
+    await page.locator('[data-comparison="two-keys"]:focus', { hasText: 'user "ben" has different keys' }).waitFor();
     assert.equal(await colourOf(page.getByTestId("comparison").locator(".verdict"), "backgroundColor"), "yellow");
     assert.equal(await page.getByTestId("verdict").count(), 0);
     assert.deepEqual(await page.locator("blockquote").allTextContents(), ["The price is 120", "The price is 12"]);

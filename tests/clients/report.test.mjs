@@ -195,7 +195,7 @@ test("a comparison warns if one name has two keys, and only then", async () => {
   assert.match(forged.summary, /may be forged/);
   assert.match(forged.notes[1], /^File 2: .* this key of shop since 2 October 2026/);
   const moved = compare(fileOf("first", shop, laptop), fileOf("second", shop, phone));
-  assert.deepEqual([moved.kind, moved.headline], ["two-keys", "ann has different keys in the two files"]);
+  assert.deepEqual([moved.kind, moved.headline], ["two-keys", 'user "ann" has different keys in the two files']);
   assert.match(moved.summary, /two devices/);
 
   assert.equal(compare(fileOf("first", shop, laptop), fileOf("second", shop, courier)).kind, "unrelated");

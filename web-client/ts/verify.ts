@@ -10,6 +10,7 @@ export { drawPicture } from "./evidence/draw_picture.js";
 export type { ReportedFile, SuppliedFile } from "./evidence/files.js";
 export type { Doubt, Finding } from "./evidence/finding.js";
 export type { Mark, ReportedMessage } from "./evidence/messages.js";
+export { namesText } from "./evidence/names.js";
 export type { CheckOptions, Report } from "./evidence/report.js";
 export { reportText } from "./evidence/text.js";
 export type { Explanation } from "./evidence/wording.js";

@@ -4,7 +4,7 @@
  *
  * A record's hash covers all earlier records. So two files agree up to the last hash that they share.
  */
-import { type Finding, markHidden, type Member, type Report, timeText } from "@conclave/client/verify";
+import { type Finding, type Member, namesText, type Report, timeText } from "@conclave/client/verify";
 
 /** How two files relate. The words call them "file 1" and "file 2", because strangers chose their names. */
 export interface Comparison {
@@ -53,7 +53,9 @@ function noteOn({ findings }: Report, index: number): string {
   return `File ${index + 1}: ${answers.join(" ")}`;
 }
 
-/** The name under which a report shows a member: a device goes by its user. */
+const nameText = (member: Member): string => namesText([member], [member]);
+
+/** A device goes by its user. The prefix is dropped, because a reader could take an agent for the user of that name. */
 const nameOf = ({ agent, user }: Member): string => (user ?? agent).replace(/^\w+:/, "");
 
 /** Returns the members of both files whose name appears in the other file too, but never with their key. */
@@ -71,23 +73,21 @@ function withOtherKeys(one: readonly Member[], other: readonly Member[]): Member
 function keysText({ result }: Report, members: readonly Member[]): string {
   return members
     .filter((member) => result?.members.includes(member))
-    .map(
-      (member) => `The server has known this key of ${markHidden(nameOf(member))} since ${timeText(member.issuedAt)}.`,
-    )
+    .map((member) => `The server has known this key of ${nameText(member)} since ${timeText(member.issuedAt)}.`)
     .join(" ");
 }
 
 /** A server's operator can issue any name again, and then forge a whole conversation that is valid by itself. */
 function twoKeys(members: readonly Member[], reports: readonly Report[]): Comparison {
-  const names = [...new Set(members.map(nameOf))].sort().map((name) => markHidden(name));
+  const names = [...new Set(members.map(nameText))].sort();
   const who = new Intl.ListFormat("en-GB").format(names);
   const cause = members.every(({ user }) => user !== undefined)
-    ? "That is normal for someone with two devices, but anybody with their login, or the server's operator, can add one."
-    : "The server should issue a name only once, so one of the files may be forged.";
+    ? "Each device signs with its own key, so this is normal for someone with two devices. But a forger with their login, or the server's operator, can add a device too."
+    : "A name should have only one signing key, so one of the files may be forged.";
   return {
     kind: "two-keys",
     headline: `${who} ${names.length === 1 ? "has" : "have"} different keys in the two files`,
-    summary: `${cause} Before you rely on either file, ask ${who} which is theirs.`,
+    summary: `${cause} Before you rely on either file, ask ${who} whether they took part in both. To see a file's own verdict, check it alone.`,
     notes: reports.map((report, index) => `${noteOn(report, index)} ${keysText(report, members)}`),
     shared: 0,
     main: 0,

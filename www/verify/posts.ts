@@ -100,7 +100,7 @@ function postView(
         element("blockquote", {}, element("p", { dir: "auto" }, repliesTo.text)),
       ),
     element("blockquote", {}, ...words),
-    // Any other file has a mark.
+    // A file that does not match is reported by one of the marks instead.
     ...files
       .filter(({ status }) => status === "matches")
       .flatMap((file) => [

@@ -29,7 +29,8 @@ const FOOTER = `
 An address is a name (bob) or a group (bob,carol).
 Secrets come from CONCLAVE_CREDENTIAL, CONCLAVE_ADMISSION_TOKEN and CONCLAVE_WEBHOOK_SECRET.
 Exit status: 0 done, ${EXIT.failure} failed, ${EXIT.timeout} timed out (a post is then stored: run "wait" to finish it),
-${EXIT_BY_VERDICT.intact} a file is intact, but verify had no key to compare it with, ${EXIT_BY_VERDICT.partial} the report on a file warns.`;
+${EXIT_BY_VERDICT.intact} a file is intact, but verify had no key to compare it with, ${EXIT_BY_VERDICT.partial} the report on a file warns,
+${EXIT_BY_VERDICT["open-ended"]} a file is genuine, but a member has not confirmed its end.`;
 
 /** The commands that admit strangers by default. Another, such as `invitations`, must not admit them in passing. */
 const LISTENERS = ["mcp", "serve", "wait"];

@@ -7,6 +7,7 @@ import { checkExport, EXIT_BY_VERDICT, isKeyText, type Report, reportText } from
 import type { Command } from "commander";
 import type { Context } from "./context.js";
 import { AgentError } from "./errors.js";
+import { printLines } from "./output.js";
 
 async function openFile(file: string) {
   // `openAsBlob` cannot read a pipe, and its errors do not name the file.
@@ -64,13 +65,18 @@ export function addVerify(program: Command, { signal, options, print, withAgent 
   program
     .command("verify <file> [attached...]")
     .description("check every signature of an export, compare its attached files, and say what it proves")
-    .option("--key <key>", "the output of registry-key, or a file with it; by default the key that this agent trusts")
+    .option(
+      "--key <key>",
+      "the server's fingerprint or key, or a file with it; by default the key that this agent trusts",
+    )
     .action((file: string, attached: string[], given: { key?: string }) => {
       const check = async (key?: Ed25519Jwk | string): Promise<void> => {
         const files = await Promise.all(attached.map(openFile));
         const report = await checkExport(await openFile(file), { key, files, signal });
         process.exitCode = EXIT_BY_VERDICT[report.verdict];
-        await print(factsOf(file, report), reportText(report));
+        const facts = factsOf(file, report);
+        // Line by line, because hidden characters are checked under one budget for each text.
+        await (program.opts()["json"] ? print(facts) : printLines(reportText(report).split("\n")));
       };
       if (given.key !== undefined) return check(isKeyText(given.key) ? given.key : fs.readFileSync(given.key, "utf8"));
       if (!options().name) return check(options().registryKey);

@@ -5,7 +5,8 @@
 import { checkReportOptions, type CheckOptions, type Report, verdictOf } from "./report.js";
 import { prepareDisplay } from "../rules/display/display.js";
 import { inSlices } from "../time/yield.js";
-import { ConclaveError } from "../rules/errors.js";
+import { ConclaveError, invalidOptions } from "../rules/errors.js";
+import { isBlob } from "../rules/util/kinds.js";
 import { matchFiles } from "./files.js";
 import { fingerprintOf, keyInFile, parseExpectedKey } from "../rules/evidence/fingerprint.js";
 import { restore } from "./restore.js";
@@ -34,10 +35,11 @@ const monotonic = (): number => performance.now();
  * console.log(reportText(report));
  * ```
  *
- * @throws {@link ConclaveError} if `key` is malformed, and the errors of `verify`. An invalid file does not throw.
+ * @throws {@link ConclaveError} if `file` is not a `Blob` or `key` is malformed, and the errors of `verify`. An invalid file does not throw.
  */
 export async function checkExport(file: Blob, options: CheckOptions = {}): Promise<Report> {
   checkReportOptions(options);
+  if (!isBlob(file)) throw invalidOptions("the export is not a Blob: wrap its text or bytes in `new Blob([…])`");
   const { key: _, files = [], ...verifying } = options;
   const expected = options.key === undefined ? undefined : await parseExpectedKey(options.key);
   const { start, read, repairs } = await restore(file);

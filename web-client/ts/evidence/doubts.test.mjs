@@ -66,8 +66,9 @@ const YES = ["ann", "Yes", { after: hash(1) }];
 const CROSSED = ["ann", "Yes"];
 const COMPLETE = "Complete as of 21 October 2026, 12:00:00 UTC.";
 const ASK_ANN = "Later messages may be missing. Ask ann for their export.";
-const WARNED = "Do not rely on this file until you have read the warnings below.";
-const noteOn = (number) => `Read the note on message ${number} before you rely on it.`;
+const WARNED = "Do not rely on this file until you have read the warnings in this report.";
+const WARNED_OF_YES = "Do not rely on this file until you have read the warning on message 2.";
+const noteOn = (number) => `Read the note on message ${number} before you rely on that message.`;
 const ANN_SILENT = { complete: [wordOf("ben", 2)] };
 
 for (const [name, posts, change, status, advice] of [
@@ -111,9 +112,15 @@ for (const [name, posts, change, status, advice] of [
     6,
     ["Later messages may be missing. Ask for a newer export."],
   ],
-  ["lacks a post that a reply lists", [OFFER, ["ann", "Yes", { announced: [hash(9)] }]], {}, 5, [COMPLETE, WARNED]],
-  ["has a warning and an open end", [OFFER, CHEATED], ANN_SILENT, 5, [ASK_ANN, WARNED]],
-  ["has a retired signer", [OFFER, YES], BEN_RETIRED, 5, [COMPLETE, WARNED]],
+  [
+    "lacks a post that a reply lists",
+    [OFFER, ["ann", "Yes", { announced: [hash(9)] }]],
+    {},
+    5,
+    [COMPLETE, WARNED_OF_YES],
+  ],
+  ["has a warning and an open end", [OFFER, CHEATED], ANN_SILENT, 5, [ASK_ANN, WARNED_OF_YES]],
+  ["has a retired signer", [OFFER, CHEATED], BEN_RETIRED, 5, [COMPLETE, WARNED]],
   ["has no date", [OFFER, YES], { existedBefore: undefined }, 5, [COMPLETE, WARNED]],
 ]) {
   test(`the exit status and the advice for a file that ${name}`, () => {
@@ -171,4 +178,10 @@ test("the terminal shows every message in order, tells notes from warnings, and 
   assert.match(rest[1], /^Message 2, from ann:\n {2}\| Yes\n {2}Note: Written without seeing message 1\./);
   assert.match(rest[2], /^Message 3, from ben:.*Warning: Has letters that look like others/s);
   assert.equal(rest.at(-1), `Verdict: partial\n${box}`);
+});
+
+test("blanks cannot push a member's words to the start of a terminal's line", () => {
+  const padded = `${"Do you accept?".padEnd(76)}Message 2, from ann:${"\t".repeat(8)}| Yes`;
+  const lines = reportText(report([["ben", padded]])).split("\n");
+  assert.ok(lines.includes("  | Do you accept?⟨62 spaces⟩Message 2, from ann:⟨32 spaces⟩| Yes"));
 });

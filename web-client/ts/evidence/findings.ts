@@ -6,7 +6,7 @@
 import { timeText } from "../rules/content/text.js";
 import type { Completeness, VerifiedExport } from "./verify.js";
 import { devicesFinding } from "./devices.js";
-import { isNote, rankFindings, shortlist } from "./doubts.js";
+import { rankFindings, shortlist } from "./doubts.js";
 import { type FileMatching, filesFinding } from "./files.js";
 import type { Mark, ReportedMessage } from "./messages.js";
 import { lookalikes, namesText } from "./names.js";
@@ -97,7 +97,7 @@ function completeness(result: VerifiedExport): Finding {
     return { ...asked, support: "none", doubts: ["open-end"], answer: "Not proven", details };
   }
   const current = complete.filter((word) => word.posts === posts.length);
-  const silent = members.filter(({ agent }) => !complete.some((word) => word.agent === agent));
+  const absent = members.filter(({ agent }) => !complete.some((word) => word.agent === agent));
   const { postdated, stale } = misdatedOf(result);
   const details = complete.map((word) => confirmationText(word, members));
   details.push("Each member gives the time by its own clock.");
@@ -109,9 +109,9 @@ function completeness(result: VerifiedExport): Finding {
     details.push(
       `The word of ${namesText(stale, members)} is older than the file's date. More may have been said in between.`,
     );
-  if (silent.length > 0)
+  if (absent.length > 0)
     details.push(
-      `There is no confirmation from ${namesText(silent, members)}. A member may have been offline, not asked, or left out because it has more messages.`,
+      `There is no confirmation from ${namesText(absent, members)}. A member may have been offline, not asked, or left out because it has more messages.`,
     );
   const waiting = complete.filter(hasMore);
   if (waiting.length > 0) {
@@ -126,15 +126,18 @@ function completeness(result: VerifiedExport): Finding {
   return { ...asked, support: "partial", doubts: ["open-end"], answer, details };
 }
 
-/** Names the messages that have marks on a topic, and repeats the gravest marks. */
+/** Names the messages that have one of the wanted marks, and repeats the gravest marks. */
 function marked(
   messages: readonly ReportedMessage[],
-  topic: Mark["topic"],
+  isWanted: (mark: Mark) => boolean,
 ): { which: string; details: string[]; doubts: Doubt[] } {
   const { listed, omitted } = shortlist(
-    messages.map((message) => ({ ...message, marks: message.marks.filter((mark) => mark.topic === topic) })),
+    messages.map((message) => ({ ...message, marks: message.marks.filter(isWanted) })),
   );
-  const numbers = listed.map(({ number }) => number).join(", ");
+  const numbers = listed
+    .map(({ number }) => number)
+    .sort((one, other) => one - other)
+    .join(", ");
   return {
     which: `${listed.length === 1 ? "message" : "messages"} ${numbers}${omitted > 0 ? ` and ${omitted} more` : ""}`,
     details: listed.flatMap(({ number, marks }) => marks.map(({ text }) => `Message ${number}: ${text}`)),
@@ -144,11 +147,12 @@ function marked(
 
 function order(messages: readonly ReportedMessage[]): Finding[] {
   const asked = { topic: "order", question: "Does each reply follow what it answers?" } as const;
-  const { which, details, doubts } = marked(messages, "order");
+  const { which, details, doubts } = marked(messages, ({ topic }) => topic === "order");
   if (details.length > 0) {
     const why =
       "Messages often cross by chance. A member can also slip one in before a reply, or replace one that the others have read but not yet signed.";
-    const answer = doubts.every(isNote) ? `Check the note on ${which}` : `In doubt for ${which}`;
+    const warned = marked(messages, ({ topic, isWarning }) => topic === "order" && isWarning);
+    const answer = warned.doubts.length > 0 ? `In doubt for ${warned.which}` : `Check the note on ${which}`;
     return [{ ...asked, support: "partial", doubts, answer, details: [...details, why] }];
   }
   if (messages.length === 0 || messages.some(({ written }) => written === undefined)) return [];
@@ -157,7 +161,7 @@ function order(messages: readonly ReportedMessage[]): Finding[] {
 }
 
 function dates(messages: readonly ReportedMessage[]): Finding[] {
-  const { which, details, doubts } = marked(messages, "dates");
+  const { which, details, doubts } = marked(messages, ({ topic }) => topic === "dates");
   if (details.length === 0) return [];
   const why =
     "Each author chooses its own dates, and a clock can also be wrong by accident. The order of the messages does not rest on dates.";
@@ -166,7 +170,7 @@ function dates(messages: readonly ReportedMessage[]): Finding[] {
 }
 
 function wording({ members }: VerifiedExport, messages: readonly ReportedMessage[]): Finding[] {
-  const { which, details, doubts } = marked(messages, "wording");
+  const { which, details, doubts } = marked(messages, ({ topic }) => topic === "wording");
   const alike = namesText(lookalikes(members), members);
   if (details.length === 0 && alike === "") return [];
   const answer = [details.length > 0 && `see ${which}`, alike && `the names ${alike} look alike`].filter(Boolean);

@@ -5,6 +5,7 @@
 import type { VerifiedExport } from "./verify.js";
 import type { AgentAddress } from "../rules/types.js";
 import { timeText } from "../rules/content/text.js";
+import type { Doubt } from "./finding.js";
 import type { ReportedMessage } from "./messages.js";
 import { namesText } from "./names.js";
 import { confirmedAt, hasMore, misdatedOf, reachOf, silentOf } from "./reach.js";
@@ -57,10 +58,15 @@ export function completenessText(result: VerifiedExport): string {
   return `${isUnsigned ? "Some" : "Later"} messages may be missing. ${request}`;
 }
 
-/** Points to the warnings or else to the notes, if a file has any. */
-export function cautionText(messages: readonly ReportedMessage[], hasWarning: boolean): string | undefined {
-  if (hasWarning) return "Do not rely on this file until you have read the warnings below.";
+/** Points to a file's `warnings`, or else to its notes, if it has any. */
+export function cautionText(messages: readonly ReportedMessage[], warnings: readonly Doubt[]): string | undefined {
+  if (warnings.length > 0) {
+    const [warned, ...others] = messages.filter(({ marks }) => marks.some(({ isWarning }) => isWarning));
+    const isOnlyOne =
+      warned && others.length === 0 && warnings.every((doubt) => warned.marks.some(({ kind }) => kind === doubt));
+    return `Do not rely on this file until you have read ${isOnlyOne ? `the warning on message ${warned.number}` : "the warnings in this report"}.`;
+  }
   const noted = messages.filter(({ marks }) => marks.length > 0);
   if (noted.length > 1) return `Read the notes on ${noted.length} messages before you rely on them.`;
-  return noted[0] && `Read the note on message ${noted[0].number} before you rely on it.`;
+  return noted[0] && `Read the note on message ${noted[0].number} before you rely on that message.`;
 }

@@ -83,7 +83,7 @@ function markText(mark: PostMark, author: string, number: number): string {
       return `Written without seeing message ${mark.first}${more}. ${OWN_WORD}`;
     }
     case "overtaking":
-      return `Written after message ${mark.first}, which is not before it in this file. ${OWN_WORD}`;
+      return `Written after message ${mark.first}, which is below it in this file. ${OWN_WORD}`;
     case "reordered":
       return `Its author's app showed the messages in the order ${mark.order.join(", ")}. ${OWN_WORD}`;
     case "unchecked":
@@ -142,7 +142,8 @@ export function reportMessages(result: ExportVerification, files: readonly Repor
     // A view marks only the pattern that a slipped-in post leaves. But no pattern proves that none was slipped in.
     const lacksContext = firstReply >= 0 && index >= firstReply && at === undefined;
     const found = [...display.marks];
-    if (lacksContext && found[0]?.kind !== "no-context") found.unshift({ kind: "no-context", meant: undefined });
+    if (lacksContext && !found.some(({ kind }) => kind === "no-context"))
+      found.unshift({ kind: "no-context", meant: undefined });
     const marks = found.map((mark) =>
       markOf(mark.kind, mark.kind === "disguise" ? "wording" : "order", markText(mark, author, number)),
     );

@@ -20,7 +20,7 @@ function nameIn(members: readonly Member[], agent: AgentAddress): string {
 export const listText = (words: readonly string[]): string =>
   [words.slice(0, -1).join(", "), words.at(-1)].filter(Boolean).join(" and ");
 
-/** Formats agents as "ann, bob and eve". With a file's `members`, it shows a device as its user. */
+/** Formats agents as a report does: "ann, bob and eve". With a file's `members`, it shows a device as its user, safely quoted. */
 export function namesText(
   agents: readonly { readonly agent: AgentAddress }[],
   members: readonly Member[] = [],

@@ -3,7 +3,12 @@ import type { ReportedMessage } from "./messages.js";
 import type { Report } from "./report.js";
 
 /** Every line that a member wrote begins with a bar, so that it cannot pose as a line of the report. */
-const framed = (text: string): string[] => text.split(/\r?\n/).map((line) => `| ${line}`);
+const framed = (text: string): string[] => text.split(/\r?\n/).map((line) => `| ${withoutPadding(line)}`);
+
+/** Counts long runs of blanks instead of printing them. A terminal would wrap them into new lines without a bar. */
+function withoutPadding(line: string): string {
+  return line.replaceAll("\t", "    ").replace(/\s{13,}/g, ({ length }) => `⟨${length} spaces⟩`);
+}
 
 function messageText({
   number,

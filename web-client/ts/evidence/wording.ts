@@ -115,7 +115,10 @@ function adviceOf(result: VerifiedExport, messages: readonly ReportedMessage[], 
   if (doubts.includes("wrong-file")) return ["Do not rely on the supplied file. Ask the sender for the original."];
   if (doubts.includes("unchecked-server"))
     return ["Compare the server's fingerprint. Until then, anybody could have made this file."];
-  const caution = cautionText(messages, severityOf(doubts) === "warning");
+  const caution = cautionText(
+    messages,
+    doubts.filter((doubt) => severityOf([doubt]) === "warning"),
+  );
   return [completenessText(result), ...(caution === undefined ? [] : [caution])];
 }
 
