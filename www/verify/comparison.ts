@@ -53,6 +53,7 @@ function noteOn({ findings }: Report, index: number): string {
   return `File ${index + 1}: ${answers.join(" ")}`;
 }
 
+/** A member's name as the report shows it, with a user's id safely quoted. */
 const nameText = (member: Member): string => namesText([member], [member]);
 
 /** A device goes by its user. The prefix is dropped, because a reader could take an agent for the user of that name. */

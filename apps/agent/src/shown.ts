@@ -70,8 +70,9 @@ export class Shown {
     this.#own.delete(file);
     this.#own.set(file, newest);
     for (const oldest of [...this.#own.keys()].slice(0, -CONVERSATIONS_MAX)) this.#own.delete(oldest);
-    if (endpoint.storeFile !== undefined && !(await readNewest(endpoint, address, file, position)))
-      this.#write(file, newest);
+    if (endpoint.storeFile === undefined) return;
+    const later = await readNewest(endpoint, address, file, position);
+    if (later === undefined) this.#write(file, newest);
   }
 
   /** Returns the context of a new post. Take it before an upload, during which further messages may be handed out. */

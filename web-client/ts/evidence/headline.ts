@@ -62,9 +62,10 @@ export function completenessText(result: VerifiedExport): string {
 export function cautionText(messages: readonly ReportedMessage[], warnings: readonly Doubt[]): string | undefined {
   if (warnings.length > 0) {
     const [warned, ...others] = messages.filter(({ marks }) => marks.some(({ isWarning }) => isWarning));
-    const isOnlyOne =
-      warned && others.length === 0 && warnings.every((doubt) => warned.marks.some(({ kind }) => kind === doubt));
-    return `Do not rely on this file until you have read ${isOnlyOne ? `the warning on message ${warned.number}` : "the warnings in this report"}.`;
+    const kinds: Doubt[] = warned?.marks.map(({ kind }) => kind) ?? [];
+    const hasAll = others.length === 0 && warnings.every((doubt) => kinds.includes(doubt));
+    const which = warned && hasAll ? `the warning on message ${warned.number}` : "the warnings in this report";
+    return `Do not rely on this file until you have read ${which}.`;
   }
   const noted = messages.filter(({ marks }) => marks.length > 0);
   if (noted.length > 1) return `Read the notes on ${noted.length} messages before you rely on them.`;
