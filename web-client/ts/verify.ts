@@ -5,13 +5,13 @@
  * @module verify
  */
 export { checkExport, EXIT_BY_VERDICT } from "./evidence/check.js";
-export { type Severity, severityOf } from "./evidence/doubts.js";
 export { drawPicture } from "./evidence/draw_picture.js";
 export type { ReportedFile, SuppliedFile } from "./evidence/files.js";
 export type { Doubt, Finding } from "./evidence/finding.js";
 export type { Mark, ReportedMessage } from "./evidence/messages.js";
 export { namesText } from "./evidence/names.js";
 export type { CheckOptions, Report } from "./evidence/report.js";
+export { type Severity, severityOf } from "./evidence/severity.js";
 export { reportText } from "./evidence/text.js";
 export type { Explanation } from "./evidence/wording.js";
 export type {

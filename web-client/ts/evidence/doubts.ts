@@ -1,27 +1,15 @@
 /**
- * Decides how serious each doubt about a valid file is. A liar can add a harmless doubt, such as one foreign letter, to
+ * Ranks the doubts about a valid file. A liar can add a harmless doubt, such as one foreign letter, to
  * draw the reader away from a grave one. So the headline, the findings and each shortened list of messages follow one
  * ranking, `RANKING`.
  */
 import type { Doubt, Finding } from "./finding.js";
 import { openEndText } from "./headline.js";
 import type { ReportedMessage } from "./messages.js";
+import { isNote, type Note, NOTES } from "./severity.js";
 import type { VerifiedExport } from "./verify.js";
 
-/**
- * What a doubt does to the verdict.
- *
- * - `warning`: the file is yellow at best.
- * - `open-end`: the file is grey at best, because not every member has confirmed where it ends.
- * - `note`: nothing. A note describes one message, and honest conversations have them every day.
- */
-export type Severity = "warning" | "open-end" | "note";
-
-/** The doubts that are only notes, the gravest first. */
-const NOTES = ["overtaking", "crossed", "reordered", "no-context", "unchecked-file"] as const;
-type Note = (typeof NOTES)[number];
-
-/** All other doubts, **the gravest first.** Each text continues the headline after "but". */
+/** The doubts other than notes, **the gravest first.** Each text continues the headline after "but". */
 const DOUBT_TEXTS: Readonly<Record<Exclude<Doubt, Note>, string | ((result: VerifiedExport) => string)>> = {
   // The reader may be looking at the wrong thing.
   "wrong-file": "a supplied file is the wrong one",
@@ -44,16 +32,6 @@ const DOUBT_TEXTS: Readonly<Record<Exclude<Doubt, Note>, string | ((result: Veri
 };
 
 const RANKING = /* @__PURE__ */ (Object.keys(DOUBT_TEXTS) as Doubt[]).concat(NOTES);
-
-export const isNote = (doubt: Doubt): doubt is Note => NOTES.some((note) => note === doubt);
-
-/** Returns the highest severity among some doubts, such as those of a finding. An empty list gives `note`. */
-export function severityOf(doubts: readonly Doubt[]): Severity {
-  if (doubts.every(isNote)) return "note";
-  return doubts.every((doubt) => isNote(doubt) || doubt === "open-end" || doubt === "unsigned")
-    ? "open-end"
-    : "warning";
-}
 
 /** A shortened list is filled up to this many messages. */
 const LISTED_MESSAGES = 10;

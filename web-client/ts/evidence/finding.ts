@@ -1,12 +1,15 @@
 /** The report on an exported history is a list of findings. Several files write them, and `findings.ts` collects them. */
-import type { Mark } from "./messages.js";
+import type { PostMark } from "../rules/display/types.js";
 
 /**
  * Something that a valid file leaves in doubt: the kind of a message's mark, or one that concerns the whole file.
  * {@link severityOf} says what it does to the verdict. Any release may add kinds.
  */
 export type Doubt =
-  | Mark["kind"]
+  | PostMark["kind"]
+  | "date"
+  | "unchecked-file"
+  | "unsent-file"
   | "wrong-file"
   | "unchecked-server"
   | "unsigned"

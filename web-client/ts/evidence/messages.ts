@@ -14,9 +14,9 @@ import type { PostMark, Quotation } from "../rules/display/types.js";
 import type { AgentAddress, HistoryEntry, Post } from "../rules/types.js";
 import type { ExportVerification } from "./verify.js";
 import { type DatedPost, dateMarks } from "./dates.js";
-import { isNote } from "./doubts.js";
 import type { ReportedFile } from "./files.js";
 import { namesText } from "./names.js";
+import { isNote } from "./severity.js";
 
 /** A reason why a message could be misread. */
 export interface Mark {

@@ -7,9 +7,10 @@ import { invalidOptions } from "../rules/errors.js";
 import type { Ed25519Jwk } from "../rules/types.js";
 import { isBlob } from "../rules/util/kinds.js";
 import { optionCheck } from "../rules/util/options.js";
-import { doubtsOf, type Severity, severityOf } from "./doubts.js";
+import { doubtsOf } from "./doubts.js";
 import type { SuppliedFile } from "./files.js";
 import type { Finding } from "./finding.js";
+import { type Severity, severityOf } from "./severity.js";
 import type { Explanation } from "./wording.js";
 
 /** How to check a file. Only `key` and `files` can change the report, so the page and the commands agree on every file. */

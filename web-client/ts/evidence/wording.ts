@@ -5,7 +5,7 @@
 import type { ExportProblem, ExportVerification, VerifiedExport } from "./verify.js";
 import { isTidied } from "../rules/display/display.js";
 import { identityText, scopeText } from "./devices.js";
-import { doubtsOf, doubtsText, severityOf } from "./doubts.js";
+import { doubtsOf, doubtsText } from "./doubts.js";
 import { type FileMatching, type ReportedFile, withoutFiles } from "./files.js";
 import type { Doubt, Finding } from "./finding.js";
 import { findingsOf } from "./findings.js";
@@ -13,6 +13,7 @@ import { cautionText, completenessText, provenText } from "./headline.js";
 import { type ReportedMessage, reportMessages } from "./messages.js";
 import { namesText } from "./names.js";
 import type { Repair } from "./restore.js";
+import { severityOf } from "./severity.js";
 
 /** A result in plain English. The wording may change between releases. */
 export interface Explanation {

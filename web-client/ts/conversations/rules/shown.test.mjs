@@ -9,7 +9,7 @@ import { Recollection } from "./recollection.ts";
 import { RowCache } from "./row_cache.ts";
 import { needsEarlierPosts } from "./rows.ts";
 import { contextOf, lacksAnchor } from "./shown.ts";
-import { isNote } from "../../evidence/doubts.ts";
+import { isNote } from "../../evidence/severity.ts";
 import { reportMessages } from "../../evidence/messages.ts";
 import { withContext } from "../../rules/content/context.ts";
 import { readContent } from "../../rules/content/read.ts";
