@@ -52,7 +52,7 @@ export const MISTAKES = {
     right: "maxAgeMs = LIST_AGE_MS_MAX",
     wrong: "maxAgeMs = Infinity",
     foundBy: "the handler gets nothing from a retired or unaccepted device",
-    seed: 4,
+    seed: 7,
   },
   "a-former-store-stays": {
     file: "web-client/ts/cloudflare/upkeep.ts",
@@ -282,17 +282,10 @@ export const MISTAKES = {
   },
   "a-view-checks-only-its-page": {
     file: "web-client/ts/conversations/loader.ts",
-    right: "!needsEarlierPosts(rows, hasGap) && ",
-    wrong: "",
+    right: "!needsEarlierPosts(rows, hasGap)",
+    wrong: "true",
     foundBy: "a reply's marks say whether it stands below what its author was shown",
     seed: 3,
-  },
-  "a-page-of-own-posts-names-an-old-one": {
-    file: "web-client/ts/conversations/loader.ts",
-    right: " && !lacksAnchor(loaded, facts.viewer.address)",
-    wrong: "",
-    foundBy: "a reply's marks say whether it stands below what its author was shown",
-    seed: 2,
   },
   "a-reply-hides-a-changed-row": {
     file: "web-client/ts/conversations/rules/shown.ts",
@@ -306,7 +299,7 @@ export const MISTAKES = {
     right: "loader.readJoinable(",
     wrong: "loader.read(",
     foundBy: "a reply's marks say whether it stands below what its author was shown",
-    seed: 20,
+    seed: 28,
   },
 };
 

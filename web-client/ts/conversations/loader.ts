@@ -20,7 +20,6 @@ import {
   type ShownPost,
   uncertifiedIn,
 } from "./rules/rows.js";
-import { lacksAnchor } from "./rules/shown.js";
 import type { Row, RowHeader } from "./rules/types.js";
 import { readable, unreadOf } from "./rules/unread.js";
 import type { Move } from "./rules/window.js";
@@ -169,7 +168,7 @@ export class ConversationLoader {
     };
   }
 
-  /** Reads further back until the rows have the posts that they name, and a reply has the post that it must name. */
+  /** Reads further back until the rows have the posts that they name. */
   async #rowsOf(source: Source, posts: readonly ShownPost[], facts: RowFacts): Promise<readonly Row[]> {
     const { monotonic } = this.#services.endpoint.clock;
     for (;;) {
@@ -179,7 +178,7 @@ export class ConversationLoader {
       await inSlices(this.#rows.rowsOf(loaded, facts), monotonic, (row) => rows.push(row));
       if (!this.#pages.canReadEarlier) return rows;
       const hasGap = facts.belowGap !== undefined;
-      if (!needsEarlierPosts(rows, hasGap) && !lacksAnchor(loaded, facts.viewer.address)) return rows;
+      if (!needsEarlierPosts(rows, hasGap)) return rows;
       await this.#pages.readEarlier(source);
     }
   }

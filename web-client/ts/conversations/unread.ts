@@ -17,6 +17,7 @@ import type { InboxCursor, PostReader } from "../endpoint/posts/reader.js";
 import type { ValueCache } from "../users/value_cache.js";
 import { type Changes, only } from "./changes.js";
 import { uncertifiedIn } from "./rules/rows.js";
+import type { Anchor } from "./rules/shown.js";
 import type { Arrival, ReadMarks } from "./rules/unread.js";
 import { valueKey } from "./rules/value_key.js";
 
@@ -88,16 +89,16 @@ export class Unread {
     return { deliveries, seen: new Set([...seen, ...seeing]) };
   }
 
-  /** Returns the hash of the post directly above an unread one; `undefined` if it is the first, or was read since. */
-  async hashAbove(unread: Unacknowledged): Promise<string | undefined> {
+  /** Returns the post directly above an unread one, or `undefined` if that has been read since. */
+  async postAbove(unread: Unacknowledged): Promise<Anchor | undefined> {
     const message = (await this.#reader.reread(unread))?.message;
     if (message === undefined) return undefined;
     const { address, author, postId } = message;
-    const { position } = await this.#endpoint.proof(address, postId, { author });
-    if (position === 0) return undefined;
-    const { entries, next } = await this.#endpoint.history(address, { after: position - 1, limit: 1 });
+    const position = (await this.#endpoint.proof(address, postId, { author })).position - 1;
+    if (position < 0) return { position, hash: null };
+    const { entries, next } = await this.#endpoint.history(address, { after: position, limit: 1 });
     if (next !== undefined) this.#endpoint.releaseHistory(next);
-    return entries[0]?.hash;
+    return entries[0];
   }
 
   acknowledge(address: Address, deliveries: readonly Unacknowledged[]): Promise<void> {

@@ -235,7 +235,7 @@ export class View implements ConversationView {
     if (this.#loaded) await this.#replaceEarlyRows();
     const { rows, buried } = this.#loaded ?? { rows: [] };
     const discrepancies = this.#recollection.current.discrepanciesWith(rows);
-    return { ...discrepancies, lastRead: buried && (await this.#services.unread.hashAbove(buried)) };
+    return { ...discrepancies, lastRead: buried && (await this.#services.unread.postAbove(buried)) };
   }
 
   async #onReported(discrepancies: Discrepancies): Promise<void> {

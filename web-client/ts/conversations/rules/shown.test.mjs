@@ -8,7 +8,7 @@ import * as fc from "fast-check";
 import { Recollection } from "./recollection.ts";
 import { RowCache } from "./row_cache.ts";
 import { needsEarlierPosts } from "./rows.ts";
-import { contextOf, lacksAnchor } from "./shown.ts";
+import { contextOf } from "./shown.ts";
 import { isNote } from "../../evidence/severity.ts";
 import { reportMessages } from "../../evidence/messages.ts";
 import { withContext } from "../../rules/content/context.ts";
@@ -130,8 +130,13 @@ test("a yes below a gap is marked, whether the app, a held device or a preview m
 test("a yes below unread posts in an older page is noted from the first of them", () => {
   const history = [HELLO, FIVE, THREE, ACCEPT];
   const [row] = rowsOf(certified(history).slice(3), { start: 3 });
-  const yes = yesTo([{ ...row, followsGap: true }], { lastRead: FIVE.hash });
-  assert.deepEqual(rowsOf(certified([...history, yes])).at(-1).marks, [{ kind: "crossed", first: 3, last: 4 }]);
+  // A row from before the store was checked does not show the gap.
+  for (const followsGap of [true, false]) {
+    const yes = yesTo([{ ...row, followsGap }], { lastRead: { position: 1, hash: FIVE.hash } });
+    assert.deepEqual(rowsOf(certified([...history, yes])).at(-1).marks, [{ kind: "crossed", first: 3, last: 4 }]);
+  }
+  const typedEarlier = rowsOf(certified([HELLO]));
+  assert.equal(contextBelow(typedEarlier, { lastRead: { position: 1, hash: FIVE.hash } }).after, HELLO.hash);
 });
 
 test("a post in a preview is not called a replacement for what the gap lacks", () => {
@@ -167,15 +172,6 @@ test("on a page of her own posts, the next one follows what the last did", () =>
   const history = certified([HELLO, FIVE, ASIDE, ACCEPT, YES]);
   assert.ok(needsEarlierPosts(rowsOf(history.slice(4), { start: 4 }), false));
   assert.equal(contextBelow(rowsOf(history, { start: 4 }), { earlier: history.slice(0, 4) }).after, ACCEPT.hash);
-});
-
-test("a page of her own posts needs the one above it before she answers an announced post", () => {
-  const history = certified([HELLO, post(ANN, "Hi", { after: null })]);
-  const page = [history[1], ...announced([FIVE])];
-  const lacks = [page, [history[0], ...page], [history[1]]].map((posts) => lacksAnchor(posts, ANN));
-  assert.deepEqual(lacks, [true, false, false]);
-  const yes = yesTo(rowsOf(page, { start: 1 }), { earlier: [history[0]] });
-  assert.deepEqual(marksOf(yes, [...history, FIVE, yes]), []);
 });
 
 test("a yes to more announced posts than a context lists gets a warning", () => {

@@ -7,8 +7,13 @@ import { LISTED_POSTS_MAX, type PostContext } from "../../rules/content/read.js"
 import { readingOf } from "../../rules/display/display.js";
 import type { AgentAddress, HistoryEntry } from "../../rules/types.js";
 import type { Discrepancies } from "./recollection.js";
-import type { ShownPost } from "./rows.js";
 import type { Row } from "./types.js";
+
+/** A post that a context can name as `after`. The start of the conversation has the position -1 and no hash. */
+export interface Anchor {
+  readonly position: number;
+  readonly hash: string | null;
+}
 
 /** What a view knows about the posts that the author of a new post was shown. */
 export interface Shown extends Discrepancies {
@@ -19,8 +24,8 @@ export interface Shown extends Discrepancies {
   readonly present: readonly Row[];
   /** The posts that the view has read above its rows. */
   readonly earlier: readonly HistoryEntry[];
-  /** The hash of the post above the first unread one, if that is in an older page. */
-  readonly lastRead: string | undefined;
+  /** The post directly above the first unread one, if that is in an older page. */
+  readonly lastRead: Anchor | undefined;
 }
 
 /** Returns the fields of a new post's context that describe what its author was shown. */
@@ -40,15 +45,6 @@ export function contextOf(shown: Shown): Omit<PostContext, "at" | "replyTo"> {
 const uncertifiedOf = (rows: readonly Row[], own: AgentAddress): string[] =>
   rows.filter(({ entry, author }) => entry === undefined && author !== own).map(({ hash }) => hash);
 
-/**
- * Whether the loaded posts of other members are all uncertified, so that the post to name as `after` is further up.
- * With an `after` that is too old, the reply would get a note about posts that its author has seen.
- */
-export function lacksAnchor(loaded: readonly ShownPost[], own: AgentAddress): boolean {
-  const first = loaded.find(({ author }) => author !== own);
-  return first !== undefined && "stage" in first;
-}
-
 /** The certified posts before the first gap. Only for these does one hash stand for all posts above it. */
 function settledOf(shown: readonly Row[]): HistoryEntry[] {
   const settled: HistoryEntry[] = [];
@@ -63,8 +59,9 @@ const continues = (entries: readonly HistoryEntry[], next: HistoryEntry): boolea
   entries.length === 0 || entries.at(-1)?.position === next.position - 1;
 
 function afterOf({ own, reached, earlier, lastRead }: Shown): string | null {
-  if (reached[0]?.followsGap) return lastRead ?? null;
   const settled = settledOf(reached);
+  // The position decides rather than the gap, because rows that were shown before the store was checked have no gap.
+  if (lastRead && (settled.at(-1)?.position ?? Infinity) > lastRead.position) return lastRead.hash;
   const entries = settled[0] && continues(earlier, settled[0]) ? [...earlier, ...settled] : settled;
   const theirs = entries.findLast(({ author }) => author !== own);
   if (theirs !== undefined) return theirs.hash;
