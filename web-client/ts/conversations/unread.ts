@@ -17,7 +17,6 @@ import type { InboxCursor, PostReader } from "../endpoint/posts/reader.js";
 import type { ValueCache } from "../users/value_cache.js";
 import { type Changes, only } from "./changes.js";
 import { uncertifiedIn } from "./rules/rows.js";
-import type { Anchor } from "./rules/shown.js";
 import type { Arrival, ReadMarks } from "./rules/unread.js";
 import { valueKey } from "./rules/value_key.js";
 
@@ -89,16 +88,12 @@ export class Unread {
     return { deliveries, seen: new Set([...seen, ...seeing]) };
   }
 
-  /** Returns the post directly above an unread one, or `undefined` if that has been read since. */
-  async postAbove(unread: Unacknowledged): Promise<Anchor | undefined> {
+  /** Returns an unread post's position in its history, or `undefined` if it has been read since. */
+  async positionOf(unread: Unacknowledged): Promise<number | undefined> {
     const message = (await this.#reader.reread(unread))?.message;
     if (message === undefined) return undefined;
     const { address, author, postId } = message;
-    const position = (await this.#endpoint.proof(address, postId, { author })).position - 1;
-    if (position < 0) return { position, hash: null };
-    const { entries, next } = await this.#endpoint.history(address, { after: position, limit: 1 });
-    if (next !== undefined) this.#endpoint.releaseHistory(next);
-    return entries[0];
+    return (await this.#endpoint.proof(address, postId, { author })).position;
   }
 
   acknowledge(address: Address, deliveries: readonly Unacknowledged[]): Promise<void> {

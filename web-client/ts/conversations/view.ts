@@ -22,6 +22,7 @@ import { checkMembership } from "./rules/membership.js";
 import { showsMoves, withMoves } from "./rules/moves.js";
 import type { Discrepancies } from "./rules/recollection.js";
 import { keyOf, parseKey, uncertifiedIn } from "./rules/rows.js";
+import type { Anchor } from "./rules/shown.js";
 import type { ConversationMember, ConversationSnapshot, Row } from "./rules/types.js";
 import { marksFor } from "./rules/unread.js";
 import type { Move } from "./rules/window.js";
@@ -233,9 +234,17 @@ export class View implements ConversationView {
   async #recall(): Promise<Recalled> {
     // The user can answer early rows, which have not been compared with the recollection.
     if (this.#loaded) await this.#replaceEarlyRows();
-    const { rows, buried } = this.#loaded ?? { rows: [] };
-    const discrepancies = this.#recollection.current.discrepanciesWith(rows);
-    return { ...discrepancies, lastRead: buried && (await this.#services.unread.postAbove(buried)) };
+    const loaded = this.#loaded;
+    const discrepancies = this.#recollection.current.discrepanciesWith(loaded?.rows ?? []);
+    return { ...discrepancies, lastRead: loaded && (await this.#lastReadAbove(loaded)) };
+  }
+
+  /** Returns the post directly above the first unread one, if that is in an older page. */
+  async #lastReadAbove({ buried, source }: LoadedConversation): Promise<Anchor | undefined> {
+    const position = buried && (await this.#services.unread.positionOf(buried));
+    if (position === undefined) return undefined;
+    if (position === 0) return { position: -1, hash: null };
+    return (await source.history(this.address, position - 1, 1)).entries[0];
   }
 
   async #onReported(discrepancies: Discrepancies): Promise<void> {

@@ -2,8 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { gapOf } from "./gap.ts";
+import { buriedOf, gapOf } from "./gap.ts";
 
+const gapIn = (page) => gapOf({ ...page, buried: buriedOf(page) });
 const post = (hash, author = "agent:ben") => ({ hash, author });
 const PAGE = {
   rows: [{ followsGap: false }],
@@ -18,15 +19,15 @@ const PAGE = {
 const UNREAD_ABOVE = { ...PAGE, unread: new Set(["older", "loaded"]), allDeliveries: [post("older"), post("loaded")] };
 
 test("a post in an older page is a gap until it is marked as read", () => {
-  assert.deepEqual([gapOf(UNREAD_ABOVE), gapOf(PAGE)], ["unread", undefined]);
+  assert.deepEqual([gapIn(UNREAD_ABOVE), gapIn(PAGE)], ["unread", undefined]);
 });
 
 test("an own post does not close the gap, because it may have been written below that gap too", () => {
-  assert.equal(gapOf({ ...UNREAD_ABOVE, rows: [{ mine: true, marks: [] }] }), "unread");
+  assert.equal(gapIn({ ...UNREAD_ABOVE, rows: [{ mine: true, marks: [] }] }), "unread");
 });
 
 test("no older page is offered for a preview, although its gap is above the first row", () => {
-  assert.equal(gapOf({ ...PAGE, rows: [{ followsGap: true }], preview: [post("newest")] }), "loading");
+  assert.equal(gapIn({ ...PAGE, rows: [{ followsGap: true }], preview: [post("newest")] }), "loading");
 });
 
 test("no older page is offered for the posts of a new device, unless it also has unread ones", () => {
@@ -36,5 +37,5 @@ test("no older page is offered for the posts of a new device, unless it also has
     members,
     allDeliveries: [post("held", "agent:phone"), ...page.allDeliveries],
   });
-  assert.deepEqual([gapOf(withHeld(PAGE)), gapOf(withHeld(UNREAD_ABOVE))], ["hidden", "unread"]);
+  assert.deepEqual([gapIn(withHeld(PAGE)), gapIn(withHeld(UNREAD_ABOVE))], ["hidden", "unread"]);
 });

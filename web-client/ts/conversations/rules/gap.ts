@@ -32,10 +32,10 @@ export function buriedOf<Delivery extends Arrival>(
   return allDeliveries.some(({ hash }) => hashes.has(hash) && unread.has(hash)) ? first : undefined;
 }
 
-/** Returns the cause of the gap in the rows, if they have one. */
-export function gapOf(loaded: Loaded): ConversationSnapshot["gap"] {
+/** Returns the cause of the gap in the rows, if they have one. `buried` is the result of `buriedOf`. */
+export function gapOf(loaded: Loaded & { readonly buried: Arrival | undefined }): ConversationSnapshot["gap"] {
+  if (loaded.buried === undefined && !loaded.rows.some(({ followsGap }) => followsGap)) return undefined;
   if (buriedOf(loaded, []) !== undefined) return "unread";
-  if (buriedOf(loaded) === undefined && !loaded.rows.some(({ followsGap }) => followsGap)) return undefined;
   // Neither an older page nor time closes the gap that a new device's posts leave.
   return heldOf(loaded.members).length === 0 && loaded.preview.length > 0 ? "loading" : "hidden";
 }
