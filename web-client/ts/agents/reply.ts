@@ -25,25 +25,25 @@ export class Replier {
   readonly #message: Message;
   /** Plain JavaScript can return anything as a reply. */
   readonly #reply: unknown;
-  /** It is `none` if the handler has returned nothing, or its reply was dropped. */
-  #state: "none" | "unsent" | "stored";
+  /** `false` if the handler has returned nothing, or once its reply is stored or dropped. */
+  #isPending: boolean;
 
   constructor(endpoint: Endpoint, message: Message, reply: unknown) {
     this.#endpoint = endpoint;
     this.#message = message;
     this.#reply = reply;
-    this.#state = reply === undefined ? "none" : "unsent";
+    this.#isPending = reply !== undefined;
   }
 
   /** Safe to repeat. It throws if a later attempt may succeed. */
   async send(attempt: Attempt): Promise<void> {
-    if (this.#state !== "unsent") return;
+    if (!this.#isPending) return;
     try {
       await this.#endpoint.pendingSends.prepare(() => this.#store(checked(this.#reply), attempt));
-      this.#state = "stored";
+      this.#isPending = false;
     } catch (error) {
       if (!hasCode(error, "content-invalid", "blocked", "forgotten")) throw error;
-      this.#state = "none";
+      this.#isPending = false;
       attempt.onDropped(error);
     }
   }
