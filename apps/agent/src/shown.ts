@@ -46,13 +46,14 @@ async function readNewest(endpoint: Endpoint, address: Address, file: string, mi
 }
 
 export class Shown {
-  readonly #reader: Reader;
-  /** What this process has handed out, by file. It overrides the file, which another model's process may also write. */
+  readonly #readers: readonly [Reader, ...Reader[]];
+  /** What this process has handed out, by conversation. It overrides the files, which another model's process may also write. */
   readonly #own = new Map<string, Newest>();
   #hasWarned = false;
 
-  constructor(reader: Reader) {
-    this.#reader = reader;
+  /** A post is recorded for all `readers`, and a context is that of the first. */
+  constructor(...readers: [Reader, ...Reader[]]) {
+    this.#readers = readers;
   }
 
   /** Records that these consecutive certified posts have been handed to the reader. */
@@ -64,21 +65,24 @@ export class Shown {
     const last = posts.findLast(({ author }) => author !== endpoint.address);
     if (last === undefined) return;
     const { position } = await endpoint.proof(address, last.postId, { author: last.author });
-    const file = await this.#fileOf(endpoint, address);
+    const stem = await stemOf(endpoint, address);
     const newest = { position, hash: last.hash };
-    if ((this.#own.get(file)?.position ?? -1) >= position) return;
-    this.#own.delete(file);
-    this.#own.set(file, newest);
+    if ((this.#own.get(stem)?.position ?? -1) >= position) return;
+    this.#own.delete(stem);
+    this.#own.set(stem, newest);
     for (const oldest of [...this.#own.keys()].slice(0, -CONVERSATIONS_MAX)) this.#own.delete(oldest);
     if (endpoint.storeFile === undefined) return;
-    const later = await readNewest(endpoint, address, file, position);
-    if (later === undefined) this.#write(file, newest);
+    for (const reader of this.#readers) {
+      const file = `${stem}.${reader}`;
+      const later = await readNewest(endpoint, address, file, position);
+      if (later === undefined) this.#write(file, newest);
+    }
   }
 
   /** Returns the context of a new post. Take it before an upload, during which further messages may be handed out. */
   async context(endpoint: Endpoint, to: Address): Promise<PostContext> {
-    const file = await this.#fileOf(endpoint, to);
-    const newest = this.#own.get(file) ?? (await readNewest(endpoint, to, file));
+    const stem = await stemOf(endpoint, to);
+    const newest = this.#own.get(stem) ?? (await readNewest(endpoint, to, `${stem}.${this.#readers[0]}`));
     return { at: await endpoint.checkedNow(), after: newest?.hash ?? null };
   }
 
@@ -94,12 +98,15 @@ export class Shown {
       this.#hasWarned = true;
     }
   }
+}
 
-  /** Every spelling of an address gives the same file. The Registry's key keeps deployments apart. */
-  async #fileOf(endpoint: Endpoint, address: Address): Promise<string> {
-    const members = [...new Set([endpoint.name, ...address.replace(/^\w+:/, "").split(",")])].sort();
-    const { x } = await endpoint.registryKey();
-    const conversation = createHash("sha256").update(`${x} ${endpoint.name} ${members}`).digest("hex");
-    return path.join(`${endpoint.storeFile}.shown`, `${conversation}.${this.#reader}`);
-  }
+/**
+ * Returns the path of a conversation's files, without the reader's suffix. Every spelling of an address gives the same
+ * path, and the Registry's key keeps deployments apart.
+ */
+async function stemOf(endpoint: Endpoint, address: Address): Promise<string> {
+  const members = [...new Set([endpoint.name, ...address.replace(/^\w+:/, "").split(",")])].sort();
+  const { x } = await endpoint.registryKey();
+  const conversation = createHash("sha256").update(`${x} ${endpoint.name} ${members}`).digest("hex");
+  return path.join(`${endpoint.storeFile}.shown`, conversation);
 }

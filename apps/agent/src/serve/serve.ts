@@ -23,10 +23,10 @@ export interface Serving {
 /** Serves until the signal aborts. Throws if the endpoint fails, or if another process already takes this agent's messages. */
 export function serveWith(endpoint: Endpoint, handler: Handler, serving: Serving): Promise<void> {
   const { reply, allowlist, log, ...options } = serving;
-  const readers = [new Shown("command"), new Shown("mcp")];
+  const shown = new Shown("command", "mcp");
   const handle: MessageHandler = async (message, { id, standing, signal }) => {
     // The program may reply by itself, with either the command or the MCP tool.
-    for (const shown of readers) await shown.record(endpoint, message.address, [message]);
+    await shown.record(endpoint, message.address, [message]);
     const output = await handler(messageView({ id, standing, message }), signal);
     if (!reply) return undefined;
     // The program has succeeded, so a reply that cannot be sent must not run it again.
