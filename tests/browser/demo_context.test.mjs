@@ -86,16 +86,18 @@ describe("a post in the demo", () => {
     const changed = buyer.page.locator(".conclave-post", { hasText: "Another post stood here before" });
     await warning.waitFor();
     assert.deepEqual(await changed.locator(".conclave-post-text").allTextContents(), ["I offer 3 million"]);
-    await buyer.say("Yes");
-    // Until her yes is stored, a second post would be marked too.
-    await warning.waitFor({ state: "detached" });
-    await buyer.say("I meant the first offer");
-    await certified(5);
-    const { messages } = await checkExport(await liar.endpoint.export(address));
-    assert.deepEqual(
-      messages.slice(3).map(({ marks }) => marks[0]?.kind),
-      ["other-posts", undefined],
-    );
+
+    /** Sends two posts, which take the positions from `first` on. Returns the kind of each one's first mark. */
+    async function answerTwice(first, answer, afterthought) {
+      await buyer.say(answer);
+      // Until her answer is stored, a second post would be marked too.
+      await warning.waitFor({ state: "detached" });
+      await buyer.say(afterthought);
+      await certified(first + 2);
+      const { messages } = await checkExport(await liar.endpoint.export(address));
+      return messages.slice(first).map(({ marks }) => marks[0]?.kind);
+    }
+    assert.deepEqual(await answerTwice(3, "Yes", "I meant the first offer"), ["other-posts", undefined]);
     assert.deepEqual([await warning.count(), await changed.count()], [0, 0]);
     await buyer.page.locator(".conclave-alert", { hasText: "You wrote this after seeing other posts" }).waitFor();
 
@@ -106,15 +108,7 @@ describe("a post in the demo", () => {
       await liar.certify(address, [{ ...delivery, content: "Delivery costs 900" }]);
       await showsCertified(buyer.page, "Delivery costs 900");
       await warning.waitFor();
-      await buyer.say("That has changed");
-      await warning.waitFor({ state: "detached" });
-      await buyer.say("900 is too much");
-      await certified(8);
-      const { messages } = await checkExport(await liar.endpoint.export(address));
-      assert.deepEqual(
-        messages.slice(6).map(({ marks }) => marks[0]?.kind),
-        ["other-posts", undefined],
-      );
+      assert.deepEqual(await answerTwice(6, "That has changed", "900 is too much"), ["other-posts", undefined]);
     });
   });
 

@@ -43,7 +43,7 @@ export function verdictView(file: File, report: Report): HTMLElement {
     byId("key").focus({ preventScroll: true });
     byId("compare").scrollIntoView({ block: "center" });
   });
-  // The box names no message, and the findings come after the messages. Its second line covers an open end.
+  // The box names at most one message, and the findings come after the messages. An open end is already in the box.
   const pointers = findings
     .filter((finding) => finding.topic !== "server" && ["partial", "note"].includes(toneOf(finding)))
     .map((finding) =>

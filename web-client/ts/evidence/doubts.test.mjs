@@ -120,7 +120,8 @@ for (const [name, posts, change, status, advice] of [
     [COMPLETE, WARNED_OF_YES],
   ],
   ["has a warning and an open end", [OFFER, CHEATED], ANN_SILENT, 5, [ASK_ANN, WARNED_OF_YES]],
-  ["has a retired signer", [OFFER, CHEATED], BEN_RETIRED, 5, [COMPLETE, WARNED]],
+  ["has a retired signer", [OFFER, YES], BEN_RETIRED, 5, [COMPLETE, WARNED]],
+  ["has a warning on a message and a retired signer", [OFFER, CHEATED], BEN_RETIRED, 5, [COMPLETE, WARNED]],
   ["has no date", [OFFER, YES], { existedBefore: undefined }, 5, [COMPLETE, WARNED]],
 ]) {
   test(`the exit status and the advice for a file that ${name}`, () => {
