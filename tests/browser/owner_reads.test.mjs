@@ -84,6 +84,35 @@ describe("owner reads", () => {
     assert.deepEqual(seen.every, [...TEXTS, "late"]);
   });
 
+  test("`last` reads the most recent posts, oldest first, in one page or in several", async () => {
+    const seen = await pages[1].evaluate(async () => {
+      const read = (options, address = "agent:reader") => window.endpoint.history(address, options);
+      const positions = (entries) => entries.map(({ position }) => position);
+      const { entries, total, next } = await read({ last: 2 });
+      const refused = [
+        { last: 0 },
+        { last: 1001 },
+        { last: "2" },
+        { last: 2, after: 1 },
+        { last: 2, continuation: "x" },
+      ];
+      return {
+        page: [positions(entries), total, next],
+        all: positions((await read({ last: 1000 })).entries),
+        iterated: positions(await Array.fromAsync(read({ last: 3, limit: 2 }))),
+        nobody: (await read({ last: 2 }, "agent:nobody")).entries,
+        codes: await Promise.all(refused.map((options) => read(options).catch(({ code }) => code))),
+      };
+    });
+    assert.deepEqual(seen, {
+      page: [[4, 5], 6, undefined],
+      all: [0, 1, 2, 3, 4, 5],
+      iterated: [3, 4, 5],
+      nobody: [],
+      codes: Array(5).fill("invalid-options"),
+    });
+  });
+
   test("a reading begins after a record or a number of posts; what cannot be meant is a typed error", async () => {
     const { after: rest, codes } = await pages[1].evaluate(async () => {
       const { endpoint } = window;

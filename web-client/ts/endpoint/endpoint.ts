@@ -382,7 +382,7 @@ export class Endpoint {
    * `for await` yields every post. Both read a snapshot that excludes later posts. Each post's row, hashes and
    * signatures are verified, as at start-up.
    *
-   * A conversation that has not begun has an empty history.
+   * Pass `last` to read only the most recent posts. A conversation that has not begun has an empty history.
    *
    * Nothing is read until you await or iterate. Reading throws {@link ConclaveError}; a `corrupt` error names the
    * invalid row.

@@ -23,7 +23,7 @@ export const checkOptions = {
   messages: optionCheck<MessagesOptions>({ takeOver: true, signal: true }),
   settled: optionCheck<SettledOptions>({ quietMs: true, signal: true }),
   inbox: optionCheck<InboxOptions>({ from: true, follow: true, inPages: true, signal: true }),
-  history: optionCheck<HistoryOptions>({ after: true, continuation: true, limit: true, signal: true }),
+  history: optionCheck<HistoryOptions>({ after: true, continuation: true, last: true, limit: true, signal: true }),
   enablePush: optionCheck<PushOptions>({ invitations: true }),
   proof: optionCheck<ProofOptions>({ author: true, signal: true }),
   export: optionCheck<ExportOptions>({ confirm: true, timestamp: true, ending: true, within: true, signal: true }),

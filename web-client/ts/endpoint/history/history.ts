@@ -3,7 +3,7 @@
  * *snapshot*, which is the history up to where it ended at the first read. Start at `History`. `exportHistory` writes the pages as a file.
  */
 import { withLazyContent } from "../../rules/content/lazy.js";
-import { ConclaveError, invalidOptions } from "../../rules/errors.js";
+import { ConclaveError, hasCode, invalidOptions } from "../../rules/errors.js";
 import type { EndpointClient } from "../../tabs/endpoint_client.js";
 import type { Address, HistoryEntry } from "../../rules/types.js";
 import { bindMembers } from "../../rules/util/proxy.js";
@@ -30,7 +30,12 @@ export interface HistoryOptions {
   readonly after?: string | number;
   /** The `next` value of the previous page, to continue in the same snapshot. Cannot be combined with `after`. */
   readonly continuation?: string;
-  /** Maximum posts per page: 1 to 1,000. The default is 50. */
+  /**
+   * Reads only the most recent posts, up to this many: 1 to 1,000. They are still returned oldest first. Cannot be
+   * combined with `after` or `continuation`.
+   */
+  readonly last?: number;
+  /** Maximum posts per page: 1 to 1,000. The default is the value of `last`, or 50 without it. */
   readonly limit?: number;
   /** Cancels the read. */
   readonly signal?: AbortSignal;
@@ -158,6 +163,11 @@ function isCount(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0;
 }
 
+function checkPageSize(option: string, size: number): void {
+  if (!isCount(size) || size < 1 || size > HISTORY_PAGE_MAX)
+    throw invalidOptions(`\`${option}\` is not a whole number from 1 to ${HISTORY_PAGE_MAX}`);
+}
+
 /**
  * A read of a conversation's history. Await it to get the first page, or iterate it to get every post, loaded page by
  * page. It reads one snapshot, so posts certified in the meantime appear only in the next read.
@@ -165,6 +175,8 @@ function isCount(value: unknown): value is number {
  * @example
  * ```ts
  * for await (const post of endpoint.history("agent:bob")) console.log(post.author, post.content);
+ *
+ * const { entries: recent } = await endpoint.history("agent:bob", { last: 20 });
  *
  * let page = await endpoint.history("agent:bob", { limit: 20 });
  * while (page.next !== undefined) page = await endpoint.history("agent:bob", { continuation: page.next, limit: 20 });
@@ -218,7 +230,7 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
 
   /** Yields every post of the snapshot. Releases the snapshot when the loop ends or is left early. */
   async *[Symbol.asyncIterator](): AsyncGenerator<HistoryEntry, undefined, undefined> {
-    const { after: _, ...again } = this.#options;
+    const { after: _after, last: _last, ...again } = this.#options;
     let page = await this.#page(this.#options);
     const { next: first } = page;
     try {
@@ -232,29 +244,27 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
     }
   }
 
-  async #page({ after, continuation, limit = HISTORY_PAGE_DEFAULT, signal }: HistoryOptions): Promise<HistoryPage> {
+  async #page(options: HistoryOptions): Promise<HistoryPage> {
+    const { after, continuation, last, limit = last ?? HISTORY_PAGE_DEFAULT, signal } = options;
     const address = this.#address;
     if (typeof address !== "string") throw new ConclaveError("invalid-address", "an address is a string");
-    if (!isCount(limit) || limit < 1 || limit > HISTORY_PAGE_MAX) {
-      throw invalidOptions(`\`limit\` is not a whole number from 1 to ${HISTORY_PAGE_MAX}`);
+    if (last !== undefined) {
+      checkPageSize("last", last);
+      if (after !== undefined || continuation !== undefined)
+        throw invalidOptions("`last` cannot be combined with `after` or `continuation`");
     }
+    checkPageSize("limit", limit);
     if (after !== undefined && (continuation !== undefined || (typeof after !== "string" && !isCount(after)))) {
       throw invalidOptions("`after` is a record hash or a number of posts, without `continuation`");
     }
     const resumed = continuation === undefined ? undefined : this.#snapshots.resume(continuation, address);
-    let query: PageQuery =
-      resumed !== undefined
-        ? within(resumed.snapshot, resumed.cursor)
-        : { start: typeof after === "string" ? { after } : { position: after ?? 0 } };
+    let query: PageQuery;
+    if (resumed !== undefined) query = within(resumed.snapshot, resumed.cursor);
+    else if (last !== undefined) query = await this.#queryForLast(last, signal);
+    else query = { start: typeof after === "string" ? { after } : { position: after ?? 0 } };
     const entries: HistoryEntry[] = [];
     for (;;) {
-      const lines = await readLines(this.#client, address, query, limit - entries.length, signal).catch(
-        (thrown: unknown) => {
-          // A read by position names no post, so only the conversation can be missing.
-          if (!("position" in query.start && thrown instanceof ConclaveError && thrown.code === "not-found"))
-            throw thrown;
-        },
-      );
+      const lines = await this.#read(query, limit - entries.length, signal);
       if (lines === undefined) return { entries, total: 0, next: undefined };
       const { end, head, from, next, descriptor, items } = lines;
       const snapshot = resumed?.snapshot ?? { address, end, head };
@@ -274,6 +284,23 @@ export class History implements Promise<HistoryPage>, AsyncIterable<HistoryEntry
       }
       query = nextPageQuery(snapshot, lines);
     }
+  }
+
+  /** Builds the query for the most recent posts. A read beyond the end loads no posts, but reports where the end is. */
+  async #queryForLast(count: number, signal: AbortSignal | undefined): Promise<PageQuery> {
+    const beyond = await this.#read({ start: { position: Number.MAX_SAFE_INTEGER } }, 1, signal);
+    if (beyond === undefined) return { start: { position: 0 } };
+    const { end, head } = beyond;
+    return { start: { position: Math.max(end[0] - count, 0) }, end, head };
+  }
+
+  /** Resolves with `undefined` if the conversation has not started. */
+  #read(query: PageQuery, limit: number, signal: AbortSignal | undefined): Promise<HistoryLines | undefined> {
+    return readLines(this.#client, this.#address, query, limit, signal).catch((thrown: unknown) => {
+      // A read by position names no post, so only the conversation can be missing.
+      if ("position" in query.start && hasCode(thrown, "not-found")) return undefined;
+      throw thrown;
+    });
   }
 }
 
