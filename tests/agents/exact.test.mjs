@@ -21,6 +21,7 @@ before(async () => {
 });
 after(() => machine.stop());
 
+const APOLOGY = "Sorry, my reply could not be sent.";
 const ORDER = "1917043659912705296";
 const WEBHOOK = { CONCLAVE_WEBHOOK_SECRET: `whsec_${Buffer.alloc(32, 7).toString("base64")}` };
 
@@ -154,7 +155,7 @@ test("a program's output is signed whole and unchanged, or not at all", async ()
   const server = machine.startCommand("program", ["serve", "--reply", "--exec", program]);
   await server.line(/ready/);
   for (const text of ["order", "latin", "padded", "spaced"]) await peer.run(send, ["agent:program", text]);
-  await assertSigned("agent:program", [ORDER, " a "]);
+  await assertSigned("agent:program", [ORDER, APOLOGY, APOLOGY, " a "]);
   for (const reason of [/UTF-8/, /longer than/]) await server.line(new RegExp(`reply-dropped.*${reason.source}`));
 });
 

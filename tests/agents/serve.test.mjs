@@ -28,12 +28,14 @@ async function open(t, file, options) {
 const program = (t, name, options) => open(t, name, { name, credential: PROGRAM_KEY, ...options });
 const device = async (t, user, name) => open(t, `${user}-${name}`, { credential: await loginOf(user) });
 
+const APOLOGY = "Sorry, my reply could not be sent.";
+
 const posts = (reader, author) =>
   Array.fromAsync(reader.history(author)).then((all) => all.filter((post) => post.author === author));
 const texts = async (reader, author) => (await posts(reader, author)).map(({ content }) => contentText(content));
 const hasText = (reader, author, text) => until(`"${text}"`, async () => (await texts(reader, author)).includes(text));
 
-test("a bad reply is reported once, and the next message is handled", async (t) => {
+test("a bad reply is reported once, an apology replaces it unless it is empty, and the next message is handled", async (t) => {
   const bot = await program(t, "bot");
   const ann = await program(t, "ann");
   const handled = [];
@@ -51,6 +53,26 @@ test("a bad reply is reported once, and the next message is handled", async (t) 
   await serving;
   assert.deepEqual(handled, Object.keys(replies));
   assert.deepEqual(dropped, Array(5).fill("reply-dropped content-invalid"));
+  const sent = await Promise.all((await posts(bot, ann.address)).map(({ hash }) => bot.findSent(ann.address, hash)));
+  const answers = sent.map((post) => post && contentText(post.content));
+  assert.deepEqual(answers, [APOLOGY, undefined, APOLOGY, APOLOGY, undefined, "done"]);
+});
+
+test("two agents whose replies always fail exchange only one apology", async (t) => {
+  const one = await program(t, "wordy-one");
+  const other = await program(t, "wordy-other");
+  await one.send(other.address, "hello");
+  const stop = new AbortController();
+  const events = [];
+  const options = { signal: stop.signal, onEvent: ({ kind }) => events.push(kind) };
+  const serving = [one, other].map((agent) => serve(agent, () => "x".repeat(50_000), options));
+  await until("both acknowledgments", () => events.filter((kind) => kind === "acknowledged").length === 2);
+  stop.abort();
+  await Promise.all(serving);
+  const [apology] = await posts(one, other.address);
+  assert.equal(contentText(apology.content), APOLOGY);
+  assert.equal(await one.findSent(other.address, apology.hash), undefined);
+  assert.equal(events.filter((kind) => kind === "reply-dropped").length, 2);
 });
 
 test("a handler that echoes a message does not sign its sender's context", async (t) => {

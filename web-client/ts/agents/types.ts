@@ -30,7 +30,7 @@ export type ServeEvent = {
    * - `held`: it waits, because its device is not accepted yet, its sender's name has appeared with a second key, its sender has used
    *   up its budget for replies, or its conversation has no room for the reply until the sender returns.
    * - `dropped`: it is acknowledged without the handler, because its device is retired or suspended.
-   * - `reply-dropped`: the reply can never be sent. The message is acknowledged.
+   * - `reply-dropped`: the reply can never be sent. The message is acknowledged, and a short apology replaces an invalid reply.
    */
   | { readonly kind: "held" | "dropped" | "reply-dropped"; readonly error: unknown }
 );

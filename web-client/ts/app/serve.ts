@@ -26,7 +26,8 @@ const checkOptions = /* @__PURE__ */ optionCheck<ServeOptions>({
  * - **A message gets at most one reply,** also after a crash. The reply goes to the conversation of that message.
  * - If the handler throws, the message comes again after a wait that grows from a second to five minutes. It also comes again after a
  *   crash, unless its reply was stored. Meanwhile that sender's later messages in the conversation wait.
- * - A reply that cannot be sent, such as one over 32 KiB, is reported once.
+ * - A reply that cannot be sent is reported once. If it is invalid but not empty, for example over 32 KiB, the sender gets
+ *   "Sorry, my reply could not be sent." instead, unless the message itself was that apology.
  * - The senders take turns, all devices of a user as one, and each conversation keeps its order.
  * - The handler gets no message of a blocked agent or of a retired or suspended device.
  * - A reply's context names the answered message as `after`, which stands for every post above it, including skipped ones.

@@ -1,5 +1,5 @@
 /** Connects a program or a server to the client's `serve`, which has the loop. */
-import type { AgentAddress, Endpoint } from "@conclave/client";
+import { type AgentAddress, ConclaveError, type Endpoint } from "@conclave/client";
 import { type MessageHandler, serve, type ServeEvent } from "@conclave/client/app";
 import type { Allowlist } from "../allowlist.js";
 import { report } from "../errors.js";
@@ -37,7 +37,8 @@ export function serveWith(endpoint: Endpoint, handler: Handler, serving: Serving
     try {
       return replyText(output);
     } catch (error) {
-      return drop(error);
+      // `serve` treats this like any other invalid reply: it reports the error, and apologises to the sender.
+      return new ConclaveError("content-invalid", report(error).message) as never;
     }
   };
   return serve(endpoint, handle, {
