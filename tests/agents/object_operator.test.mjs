@@ -60,6 +60,7 @@ describe("the operator of an agent", { timeout: 16 * SOON_MS }, () => {
       talk(t, "erin@example.org", "agent:desk", "my diagnosis"),
       talk(t, "finn", "agent:desk", "my order"),
     ]);
+    await desk("put", "profile:user:erin@example.org", "the app's own data");
     const texts = ["erin@example.org", device, "diagnosis", "my order"];
 
     assert.equal((await erase({ user: "user:finn" }, {})).code, "unauthenticated");
@@ -68,6 +69,15 @@ describe("the operator of an agent", { timeout: 16 * SOON_MS }, () => {
     const { stdout } = await runOperator(objects.url, ["erase-user", "erin@example.org", "--yes"]);
     assert.match(stdout, /Devices erased: 1\nConversations erased: 1\n/);
     assert.deepEqual(await areStored(texts), [false, false, false, true]);
+  });
+
+  test("an erasure whose `onErase` throws is not done, and the next call finishes it", async () => {
+    await desk("put", "profile:user:gia", "likes tea");
+    await desk("put", "fails once", true);
+    assert.partialDeepStrictEqual(await erase({ user: "user:gia" }), { code: "unavailable", retryable: true });
+    await eventually("the error in the log", () => objects.log.includes("the app's database is down"));
+    assert.equal((await erase({ user: "user:gia" })).isDone, true);
+    assert.deepEqual(await areStored(["likes tea"]), [false]);
   });
 
   test("an erasure finds a device that no list has, spares another user's in a wrong list, and is safe to repeat", async (t) => {

@@ -89,6 +89,16 @@ describe("an object with timers", { concurrency: true, timeout: 12 * SOON_MS }, 
     await assertNotes("serial", ["message", "timer"]);
   });
 
+  test("fires a timer while it handles a message, if its concurrency leaves a slot", async (t) => {
+    await objects.call("parallel", "start");
+    await (await open(t, "mia")).send("agent:parallel", "set a timer");
+    await assertNotes("parallel", ["timer", "message"]);
+  });
+
+  test("refuses to open with a concurrency that would let no handler run", async () => {
+    await assert.rejects(objects.call("idle", "start"), /`concurrency` must be a positive whole number, but is 0/);
+  });
+
   test("closes an auction in which nobody has written", async (t) => {
     const gus = await open(t, "gus");
     await objects.call("lot-0", "begin", { address: "group:gus,lot-0", closesAt: 0, graceEndsAt: 0 });

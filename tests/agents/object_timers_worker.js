@@ -5,9 +5,12 @@ import { Auctioneer } from "../../examples/auction/auctioneer.js";
 
 export { default } from "../support/agent_objects/worker.js";
 
+const CONCURRENCY = { parallel: 2, idle: 0 };
+
 export class Agent extends Auctioneer {
   options(name) {
-    return { name, url: this.env.CONCLAVE_URL, webhook: `${this.env.PUBLIC_URL}/${name}/webhook` };
+    const concurrency = CONCURRENCY[name];
+    return { name, url: this.env.CONCLAVE_URL, webhook: `${this.env.PUBLIC_URL}/${name}/webhook`, concurrency };
   }
 
   notes() {

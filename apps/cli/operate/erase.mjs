@@ -14,7 +14,7 @@ import { requireUnhashed } from "./registry.mjs";
 const DEVICES_AT_ONCE = 32;
 
 const LEFT =
-  "Not erased: your agent's groups and cached files, encrypted messages and files until they expire, the encrypted last two posts of each conversation, your app's own rows and logs, other agents, other people's devices, the user's own devices, and older backups.";
+  "Not erased: your agent's groups and cached files, encrypted messages and files until they expire, the encrypted last two posts of each conversation, your app's logs and any data that its `onErase` does not delete, other agents, other people's devices, the user's own devices, and older backups.";
 
 /** The command `erase-user`. */
 export async function eraseUser(/** @type {Context} */ { deployment, agent, argument: id, backendOnly, confirm }) {

@@ -16,6 +16,16 @@ export class Agent extends AgentObject {
     return `re: ${contentText(content)}`;
   }
 
+  onErase(user) {
+    const { kv } = this.ctx.storage;
+    if (kv.delete("fails once")) throw new Error("the app's database is down");
+    kv.delete(`profile:${user}`);
+  }
+
+  put(key, value) {
+    this.ctx.storage.kv.put(key, value);
+  }
+
   /** Stands for a deploy with other options. It takes effect at the next opening. */
   deploy(options) {
     this.ctx.storage.kv.put("deployed", options);

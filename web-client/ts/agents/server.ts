@@ -45,6 +45,8 @@ interface Hosting {
   readonly firstRetryMs?: number;
   /** Gets the error of each event but `dropped`, with the ids for the log. */
   readonly onError?: (error: unknown, ids: LogFields) => void;
+  /** Whether a call of the handler for the delivery `id` has started and never ended, for example because of a crash. */
+  readonly wasInterrupted?: (id: string) => boolean;
   /** Limits the replies that one party can cause. */
   readonly replies?: {
     /** Why the party's messages must wait, if they must. */
@@ -168,11 +170,7 @@ export class Server {
   async #take(work: Work, step: MessageStep): Promise<void> {
     const { id, sender } = work;
     try {
-      const next = await (step === "check"
-        ? this.#check(work)
-        : step === "handle"
-          ? this.#handle(work)
-          : this.#finish(work));
+      const next = await this.#runStep(work, step);
       if (next === "hold") return this.#scheduler.hold(work, this.#endpoint.clock.now());
       if (next === "hold-for-device") return this.#scheduler.holdForDevice(work, this.#endpoint.clock.now());
       if (next !== "done") return this.#scheduler.advance(work, next, isUser(work.from) ? work.from : undefined);
@@ -182,6 +180,11 @@ export class Server {
       const retryInMs = this.#scheduler.fail(work, this.#endpoint.clock.now());
       if (!this.#ending.signal.aborted) this.#emit(work, { kind: "failed", id, sender, error, retryInMs });
     }
+  }
+
+  #runStep(work: Work, step: MessageStep): Promise<Next> {
+    if (step === "check") return this.#check(work);
+    return step === "finish" ? this.#finish(work) : this.#handle(work);
   }
 
   /** Decides whether the handler gets the message. */
@@ -206,7 +209,8 @@ export class Server {
       return this.#hold(work, `${sender} is held back until that device is accepted`, "hold-for-device");
     if (device === "ok") {
       const refusal = this.#options.replies?.refusal(from);
-      return refusal === undefined ? "handle" : this.#hold(work, refusal);
+      if (refusal !== undefined) return this.#hold(work, refusal);
+      return this.#options.wasInterrupted?.(id) ? "recover" : "handle";
     }
     this.#emit(work, { kind: "dropped", id, sender, error: new Error(`${sender} is a ${device} device`) });
     return "finish";

@@ -14,8 +14,9 @@ import type { Endpoint, EndpointOptions, OpenOptions } from "../endpoint/endpoin
 import { createLog } from "../endpoint/log.js";
 import { openInObject } from "../endpoint/open_in.js";
 import type { DeploymentOptions } from "../endpoint/opening/open_options.js";
-import { sleepOrThrow } from "../time/timer.js";
-import type { AgentAddress, Message } from "../rules/types.js";
+import { sleepOrThrow, withDeadline } from "../time/timer.js";
+import type { AgentAddress, Message, UserAddress } from "../rules/types.js";
+import { abortable } from "../rules/util/abort.js";
 import { isUrl } from "../rules/util/kinds.js";
 import { partsOf } from "../app/parts.js";
 import type { Reply } from "../agents/reply.js";
@@ -30,7 +31,7 @@ import { ownBackend } from "./own_backend.js";
 import { PendingWebhooks } from "./pending_webhooks.js";
 import { ReplyBudget } from "./reply_budget.js";
 import { type JsonResponse, answerWith } from "./rules/answer.js";
-import type { Erasure } from "./rules/erasure.js";
+import type { Erased, Erasure } from "./rules/erasure.js";
 import { nameTaken, parseFormerly } from "./rules/succession.js";
 import { Schedule } from "./schedule.js";
 import type { TimerContext } from "./timer_call.js";
@@ -46,6 +47,10 @@ const ALARM_MS_MAX = 300_000;
 
 /** How often the alarm polls for due maintenance while the agent is open. */
 const POLL_MS = 10_000;
+
+/** How long one call of the operator waits for a running `onMessage`, and for `onErase`. Both fit into that call's timeout. */
+const ERASE_WAIT_MS = 5_000;
+const ON_ERASE_MS_MAX = 20_000;
 
 const noTimerHandler = () => invalidOptions("a timer needs the method `onTimer`");
 
@@ -71,6 +76,15 @@ export type AgentOptions = Omit<
    * Without this option, a changed `name` is an error.
    */
   readonly formerly?: readonly string[];
+  /**
+   * How many calls of `onMessage` and `onTimer` may run at once. The default is 1. Raise it if a handler waits for something
+   * slow, such as a language model. As in `serve`, each conversation keeps its order, and one user or agent never has more
+   * than one message in progress.
+   *
+   * With a value above 1, other handlers can change the object's storage at every `await`. Messages that a reset has
+   * interrupted are retried one at a time.
+   */
+  readonly concurrency?: number;
 } & (
     | (DeploymentOptions & {
         readonly name: string;
@@ -134,8 +148,8 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   }
 
   /**
-   * Handles a certified message, and returns the reply, if there is one. Messages come one at a time, as from `serve` of
-   * `@conclave/client/app`.
+   * Handles a certified message, and returns the reply, if there is one. It is called like the handler of `serve` in
+   * `@conclave/client/app`: for one message at a time, unless `options` sets a higher `concurrency`.
    *
    * A message gets at most one reply, which goes to the message's conversation. But it comes again if this method throws, or if the
    * object is reset before the reply is stored. After three resets in this method it waits ten minutes, and then ever longer.
@@ -143,23 +157,42 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    * A device's messages are dropped once the agent has learnt that it is retired or suspended, which takes up to a minute if the Registry answers.
    * With `newDevices: "ask"`, those of a new device wait until it is accepted.
    *
-   * One call may take five minutes, which includes its wait for a running `onTimer`.
-   * After this method has thrown, that sender's later messages in the conversation wait, and other
-   * senders are served. A reply that cannot be sent, such as `null` or one over 32 KiB, goes to `onError` once,
-   * and the message is acknowledged.
+   * One call may take five minutes, which includes its wait for the slot that a running `onTimer` occupies.
+   * After this method has thrown, that sender's later messages in the conversation wait, and other senders are served.
+   *
+   * If the reply cannot be sent, its error goes to `onError` once, and the message is acknowledged. If it is invalid but
+   * not empty, for example over 32 KiB, the sender gets a short apology instead.
    */
   protected onMessage?(message: Message, context: MessageContext): Reply | Promise<Reply>;
 
   /**
    * Handles a timer of {@link AgentObject.setTimer} that is due. The timer is deleted when this method returns, unless it was set again.
    *
-   * Timers come one at a time, the earliest first, and never while `onMessage` runs. But a timer can come before `onMessage` has got an
-   * earlier post. To decide about a conversation, await the context's `catchUp`, and read the history.
+   * Timers come one at a time, the earliest first. Each takes one of the `concurrency` slots, so by default it never runs
+   * at the same time as `onMessage`. But a timer can come before `onMessage` has got an earlier post.
+   * To decide about a conversation, await the context's `catchUp`, and read the history.
    *
    * A timer comes again if this method throws, takes more than a minute, or the object is reset in it: after ten seconds, and then ever
    * later. After 15 attempts, in about a day, it is deleted. `onError` learns of each error and of that end.
    */
   protected onTimer?(name: string, context: TimerContext): void | Promise<void>;
+
+  /**
+   * Deletes the app's own data about a user. `conclave operate erase-user` calls it after the agent has forgotten that
+   * user's direct conversations, and after any running `onMessage` for that user has ended. It takes no `concurrency`
+   * slot, so handlers for other users and timers can run at the same time.
+   *
+   * **It must be safe to repeat,** and can be called for a user that the app has never seen. If it throws or takes more
+   * than 20 seconds, the error goes to the Worker's log, and the command fails without reporting the user as erased.
+   *
+   * @example
+   * ```ts
+   * protected onErase(user: UserAddress) {
+   *   this.ctx.storage.kv.delete(`profile:${user}`);
+   * }
+   * ```
+   */
+  protected onErase?(user: UserAddress): void | Promise<void>;
 
   /**
    * Calls `onTimer` at the time `at` or later, at least once, also after a reset or a deploy. It replaces a timer of the same name.
@@ -214,7 +247,7 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
    * usual until it is idle. Safe to repeat.
    *
    * Resolves when the agent has closed, so you can then call `ctx.storage.deleteAll()`. A running call of `use` fails with `closed`.
-   * The agent closes only after a running `onMessage` or `onTimer` has returned, so do not await this method there.
+   * The agent closes only after every running `onMessage` and `onTimer` has returned, so do not await this method there.
    */
   async rest(): Promise<void> {
     const agent = awakeAgents().get(this.ctx.id);
@@ -244,7 +277,20 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
 
   /** @internal A call that `routeOperator` has admitted. */
   conclaveErase(erasure: Erasure): Promise<JsonResponse> {
-    return answerWith(() => this.#useOpened((opened) => eraseUser(this.ctx.storage, opened, erasure)));
+    return answerWith(() => this.#whenAwake((agent) => agent.use((opened) => this.#erase(agent, opened, erasure))));
+  }
+
+  /** Runs one step of an erasure. The app's data goes last, when no message of the user can write to it again. */
+  async #erase(agent: AwakeAgent, opened: Opened, erasure: Erasure): Promise<Erased> {
+    const { user } = erasure;
+    const erased = await eraseUser(this.ctx.storage, opened, erasure);
+    if (!erased.isDone || this.onErase === undefined) return erased;
+    if (!(await agent.waitForMessagesOf(user, ERASE_WAIT_MS))) return { ...erased, isDone: false };
+    const late = () => new Error(`\`onErase\` took longer than ${ON_ERASE_MS_MAX / 1000} s`);
+    await withDeadline({ ms: ON_ERASE_MS_MAX, late }, undefined, (signal) =>
+      abortable(Promise.resolve(this.onErase?.(user)), signal),
+    );
+    return erased;
   }
 
   /** @internal The operator's check, which `routeOperator` has admitted. An agent that fails is an answer too. */
@@ -333,10 +379,12 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
   async #open(): Promise<Opened> {
     const { storage } = this.ctx;
     const { objectName, signingKey } = this.#identity() ?? this.#createIdentity();
-    const { formerly, ...given } = await this.options(objectName);
+    const { formerly, concurrency = 1, ...given } = await this.options(objectName);
     const name = given.name ?? objectName;
     this.#triedName = name;
     this.#log = createLog(given.logger, name);
+    if (!Number.isSafeInteger(concurrency) || concurrency < 1)
+      throw invalidOptions(`\`concurrency\` must be a positive whole number, but is ${String(concurrency)}`);
     const isOwn = (given.url ?? given.backend ?? given.webhook) === undefined;
     const { webhook: url, ...options } = { ...given, ...(isOwn && ownBackend(this.ctx, name)) };
     if (typeof url !== "string" && !isUrl(url)) throw invalidOptions("`webhook` is not an address");
@@ -352,7 +400,8 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
       const budget = new ReplyBudget(storage);
       const upkeep = new Upkeep(storage, endpoint.clock, this.#report);
       const admitsAll = (given.accept ?? "all") === "all";
-      return { endpoint, parts: partsOf(endpoint), webhook: { url, signingKey }, budget, upkeep, admitsAll };
+      const webhook = { url, signingKey };
+      return { endpoint, parts: partsOf(endpoint), webhook, budget, upkeep, admitsAll, concurrency };
     } catch (thrown) {
       await endpoint.close();
       throw thrown;

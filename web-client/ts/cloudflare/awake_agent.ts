@@ -12,17 +12,16 @@ import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import { InterruptibleSleep, sleepOrThrow, startTimer } from "../time/timer.js";
 import { hasCode } from "../rules/errors.js";
 import { errorFields, type LogFields } from "../rules/log/line.js";
-import type { Message } from "../rules/types.js";
+import type { UserAddress } from "../rules/types.js";
 import { abortable, linkedController } from "../rules/util/abort.js";
 import { CoalescingTask } from "../rules/util/coalescing_task.js";
 import { Deferred } from "../rules/util/deferred.js";
-import { Semaphore } from "../rules/util/semaphore.js";
 import { settlementOf } from "../rules/util/settlement.js";
 import type { ClientParts } from "../app/parts.js";
-import type { Reply } from "../agents/reply.js";
 import { Server } from "../agents/server.js";
-import type { MessageContext, MessageHandler } from "../agents/types.js";
+import type { MessageHandler } from "../agents/types.js";
 import { CrashLoopGuard } from "./crash_loop_guard.js";
+import { HandlerSlots } from "./handler_slots.js";
 import { MaintenanceRunner } from "./maintenance.js";
 import { PendingWebhooks } from "./pending_webhooks.js";
 import type { ReplyBudget } from "./reply_budget.js";
@@ -53,6 +52,8 @@ export interface Opened {
   readonly upkeep: Upkeep;
   /** Whether the option `accept` is `"all"`. */
   readonly admitsAll: boolean;
+  /** How many calls of the app's `onMessage` and `onTimer` may run at once. */
+  readonly concurrency: number;
 }
 
 /** An object's endpoint always loads its conversations on demand. */
@@ -93,8 +94,8 @@ export class AwakeAgent {
   /** The time of the latest webhook, call, maintenance or acknowledgment. */
   #lastActiveAt = Date.now();
   #server: Server | undefined;
-  /** Held during a call of the app's `onMessage` or `onTimer`, until that has ended or timed out. */
-  readonly #handlerLock = new Semaphore(1);
+  /** A call of the app's `onMessage` or `onTimer` holds a slot until it has ended or timed out. Set once the agent is open. */
+  #slots: HandlerSlots | undefined;
   /** The wait for the earliest timer. */
   readonly #timerWait = new InterruptibleSleep();
 
@@ -128,10 +129,18 @@ export class AwakeAgent {
     return this.#closing.signal.aborted;
   }
 
-  /** Closes the agent when the app's running handler has ended, so that it can rest, or another instance of its object can open it. */
+  /** Closes the agent when the app's running handlers have ended, so that it can rest, or another instance of its object can open it. */
   giveWay(): void {
-    // Expected: the agent is closing already.
-    this.#handlerLock.run(this.#closing.signal, async () => this.#closing.abort(GAVE_WAY)).catch(() => undefined);
+    const close = (): void => this.#closing.abort(GAVE_WAY);
+    if (this.#slots === undefined) close();
+    else void this.#slots.drain().then(close);
+  }
+
+  /** Waits up to `ms` for the current calls of `onMessage` for messages of `user`. Resolves with whether they have ended. */
+  async waitForMessagesOf(user: UserAddress, ms: number): Promise<boolean> {
+    const over = new AbortController();
+    const ended = Promise.resolve(this.#slots?.untilFinishedFor(user)).then(() => true);
+    return Promise.race([ended, sleepOrThrow(ms, over.signal).then(() => false)]).finally(() => over.abort());
   }
 
   /** The app has set a timer, which may be the earliest now. */
@@ -206,12 +215,13 @@ export class AwakeAgent {
         .enablePush(webhook)
         .catch((error: unknown) => endpoint.log.debug("webhook not registered", errorFields(error)));
       void reportLimits(opened, this.#app);
-      const server = (this.#server = this.#serverFor(opened));
+      const slots = (this.#slots = new HandlerSlots(opened.concurrency));
+      const server = (this.#server = this.#serverFor(opened, slots));
       serving = server.run().then(() => {
         if (!closing.signal.aborted) throw new Error("the app has closed the agent's endpoint");
       });
       serving.catch((error: unknown) => closing.abort(error));
-      firing = this.#fireTimers(endpoint).catch((error: unknown) => closing.abort(error));
+      firing = this.#fireTimers(endpoint, slots).catch((error: unknown) => closing.abort(error));
       let isQuiet: boolean;
       do isQuiet = await this.#waitForQuiet(opened);
       while (!isQuiet || !this.#isIdle());
@@ -228,10 +238,18 @@ export class AwakeAgent {
     }
   }
 
-  #serverFor({ parts, budget }: Opened): Server {
-    return new Server(parts, (message, context) => this.#handle(message, context), {
+  #serverFor({ parts, budget, concurrency }: Opened, slots: HandlerSlots): Server {
+    const guard = new CrashLoopGuard(this.#storage);
+    const handler: MessageHandler = (message, context) => {
+      const { id, from, signal } = context;
+      const onMessage = () => this.#app.onMessage(message, context);
+      return slots.run(signal, () => abortable(guard.run(id, onMessage), signal), from);
+    };
+    return new Server(parts, handler, {
+      concurrency,
       signal: this.#closing.signal,
       firstRetryMs: FIRST_RETRY_MS,
+      wasInterrupted: (id) => guard.wasInterrupted(id),
       replies: budget,
       onError: this.#app.onError,
       onEvent: ({ kind }) => {
@@ -242,16 +260,8 @@ export class AwakeAgent {
     });
   }
 
-  /** The server makes one such call at a time. */
-  #handle(message: Message, context: MessageContext): Promise<Reply> {
-    return this.#handlerLock.run(context.signal, () => {
-      const reply = new CrashLoopGuard(this.#storage).run(context.id, () => this.#app.onMessage(message, context));
-      return abortable(reply, context.signal);
-    });
-  }
-
   /** Fires each timer that is due before the agent closes. The wait for one does not keep the agent open. */
-  async #fireTimers(endpoint: Endpoint): Promise<void> {
+  async #fireTimers(endpoint: Endpoint, slots: HandlerSlots): Promise<void> {
     const closing = this.#closing.signal;
     const handle = async (name: string): Promise<void> => {
       await callWithContext(endpoint, closing, (context) => this.#app.onTimer(name, context));
@@ -261,7 +271,7 @@ export class AwakeAgent {
     while (!closing.aborted) {
       const { dueAt } = this.#timers;
       await this.#timerWait.sleep(dueAt - Date.now(), closing);
-      if (dueAt <= Date.now()) await this.#keptOpen(() => this.#handlerLock.run(closing, fire));
+      if (dueAt <= Date.now()) await this.#keptOpen(() => slots.run(closing, fire));
     }
   }
 

@@ -4,6 +4,9 @@
  *
  * A stored counter is incremented before the handler runs, and deleted when it returns or throws. So it counts only crashes and
  * hangs. After a few, the message is retried with exponential backoff.
+ *
+ * A crash counts against every message that was being handled. The caller therefore retries the interrupted ones one at
+ * a time, so that only the poison message keeps collecting crashes.
  */
 import type { ObjectStorage } from "../hosts/durable_object/storage.js";
 import { backoffMs, DAY_MS } from "../rules/util/time.js";
@@ -26,6 +29,11 @@ export class CrashLoopGuard {
 
   constructor({ kv }: ObjectStorage) {
     this.#kv = kv;
+  }
+
+  /** Whether the latest call for the message `id` has started and not ended. */
+  wasInterrupted(id: string): boolean {
+    return this.#kv.get(PREFIX + id) !== undefined;
   }
 
   /** Calls `handle` for the message `id`. Throws instead while that message must wait. */

@@ -11,7 +11,7 @@ import type { Address } from "../rules/types.js";
 import { abortable } from "../rules/util/abort.js";
 import { withDeadline } from "../time/timer.js";
 
-/** All messages wait meanwhile. */
+/** The call occupies a slot meanwhile, so with the default `concurrency` all messages wait. */
 const CALL_MS_MAX = 60_000;
 const CATCH_UP_MS_MAX = 30_000;
 

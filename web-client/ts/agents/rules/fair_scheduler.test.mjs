@@ -4,11 +4,15 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FairScheduler } from "./fair_scheduler.ts";
 
+const HANDLING = ["handle", "recover"];
+
 /** A message is named by its sender and a number, such as `ann 1`, and perhaps its conversation: `ann 1 team`. `ann:a` is a device. */
 class Driver {
   now = 0;
   /** The running steps, by the name of their message. */
   running = new Map();
+  /** The names of the messages that a crash has interrupted. */
+  interrupted = new Set();
   #sequence = 0;
 
   constructor(concurrency = 1) {
@@ -26,11 +30,13 @@ class Driver {
   /** Starts what can start. Checks and finishes end at once, except those of the messages in `slow`. Returns who is being handled. */
   settle(slow = /^$/) {
     for (let turn; (turn = this.scheduler.start(this.now)); ) {
-      if (turn.step === "handle" || slow.test(turn.job.name)) this.running.set(turn.job.name, turn);
-      else if (turn.step === "check") this.scheduler.advance(turn.job, "handle", /^\w+(?=:)/.exec(turn.job.name)?.[0]);
+      const { name } = turn.job;
+      const next = this.interrupted.has(name) ? "recover" : "handle";
+      if (HANDLING.includes(turn.step) || slow.test(name)) this.running.set(name, turn);
+      else if (turn.step === "check") this.scheduler.advance(turn.job, next, /^\w+(?=:)/.exec(name)?.[0]);
       else this.scheduler.done(turn.job);
     }
-    return [...this.running].flatMap(([name, { step }]) => (step === "handle" ? [name] : []));
+    return [...this.running].flatMap(([name, { step }]) => (HANDLING.includes(step) ? [name] : []));
   }
 
   /** Ends a running step with a method of `FairScheduler`. */
@@ -168,4 +174,22 @@ test("the devices of one user take one slot for checks, so slow checks of theirs
     driver.scheduler.add({ name: sender, sender, conversation: sender, sequence: 100 + sequence }, "known", "ann");
   assert.deepEqual(driver.add("known", "ben 1").settle(/^ann/), ["ben 1"]);
   assert.deepEqual([...driver.running.keys()], ["ann:a", "ben 1"]);
+});
+
+test("interrupted messages are handled one at a time, and those that wait keep no slot from a new message", () => {
+  const driver = new Driver(2).add("known", "ann 1", "ben 1", "cem 1");
+  driver.interrupted = new Set(["ann 1", "ben 1", "cem 1"]);
+  assert.deepEqual(driver.settle(), ["ann 1"]);
+  assert.deepEqual(driver.add("known", "dan 1", "eve 1").settle(), ["ann 1", "dan 1"]);
+  driver.end("dan 1", "advance", "finish");
+  assert.deepEqual(driver.settle(), ["ann 1", "eve 1"]);
+  driver.end("ann 1", "advance", "finish");
+  assert.deepEqual(driver.settle(), ["eve 1", "ben 1"]);
+});
+
+test("an interrupted message needs a free slot, and keeps its conversation's order", () => {
+  const driver = new Driver().add("known", "ann 1", "ben 1 team", "cem 1 team");
+  driver.interrupted.add("ben 1 team");
+  assert.deepEqual(driver.settle(), ["ann 1"]);
+  assert.deepEqual(driver.order(), ["ann 1", "ben 1 team", "cem 1 team"]);
 });

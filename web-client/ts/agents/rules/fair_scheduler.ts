@@ -6,13 +6,17 @@
  *   devices, or any other agent, and runs one step at most. A flow is one sender's queue in one conversation.
  * - Each of these has a *ticket* from a rising counter. The lowest goes first, and gets a new ticket when it has been served.
  * - A conversation keeps its order. Only a sender whose message has failed, or is held, is overtaken by the other members.
+ * - Messages that a crash has interrupted are handled one at a time, so a second crash shows which of them is at fault.
  * - The steps that may wait for the network take no handler's slot, and each rank has its own slots for them.
  */
 import { backoffMs, DAY_MS } from "../../rules/util/time.js";
 import { SortedSet } from "./sorted_set.js";
 
-/** A message is checked, then handled, and then finished: its reply is stored, and it is acknowledged. */
-export type MessageStep = "check" | "handle" | "finish";
+/**
+ * A message is checked, then handled, and then finished: its reply is stored, and it is acknowledged. `recover` takes the
+ * place of `handle` if an earlier call of the handler for that message never ended.
+ */
+export type MessageStep = "check" | "handle" | "recover" | "finish";
 
 /** A sender's class: named in the option `preferred`, another contact, or neither. They get their first turn in this order. */
 export type Rank = "preferred" | "known" | "stranger";
@@ -58,15 +62,17 @@ interface Flow<T> {
   failures: number;
 }
 
-const STEPS = ["check", "handle", "finish"] as const;
+const STEPS = ["check", "handle", "recover", "finish"] as const;
 const RANKS = ["preferred", "known", "stranger"] as const;
 
 const newRunQueues = <T>(): RunQueues<T> => ({
   check: new SortedSet(),
   handle: new SortedSet(),
+  recover: new SortedSet(),
   finish: new SortedSet(),
 });
-const slotOf = (step: MessageStep, rank: Rank): string => (step === "handle" ? step : `${step} ${rank}`);
+const callsHandler = (step: MessageStep): boolean => step === "handle" || step === "recover";
+const slotOf = (step: MessageStep, rank: Rank): string => (callsHandler(step) ? step : `${step} ${rank}`);
 
 /** Returns the item with the lowest key. Keys are compared number by number. */
 function lowest<T>(items: readonly T[], keyOf: (item: T) => readonly number[]): T | undefined {
@@ -139,10 +145,10 @@ export class FairScheduler<T extends Job> {
     const flow = lowest(heads, ({ party, ticket }) => [this.#rankTickets[party.rank], party.ticket, ticket]);
     if (flow === undefined) return undefined;
     const slot = slotOf(flow.step, flow.party.rank);
-    this.#usedSlots.set(slot, (this.#usedSlots.get(slot) ?? 0) + 1);
+    this.#usedSlots.set(slot, this.#used(slot) + 1);
     flow.phase = { kind: "running", slot };
     flow.party.isRunning = true;
-    if (flow.step === "handle") this.#rankTickets[flow.party.rank] = this.#nextTicket++;
+    if (callsHandler(flow.step)) this.#rankTickets[flow.party.rank] = this.#nextTicket++;
     this.#requeueConversation(flow);
     return { job: flow.first, step: flow.step };
   }
@@ -237,13 +243,19 @@ export class FairScheduler<T extends Job> {
   }
 
   #hasSlot(step: MessageStep, rank: Rank): boolean {
-    return (this.#usedSlots.get(slotOf(step, rank)) ?? 0) < (step === "handle" ? this.#concurrency : NETWORK_SLOTS);
+    if (!callsHandler(step)) return this.#used(slotOf(step, rank)) < NETWORK_SLOTS;
+    if (step === "recover" && this.#used("recover") > 0) return false;
+    return this.#used("handle") + this.#used("recover") < this.#concurrency;
+  }
+
+  #used(slot: string): number {
+    return this.#usedSlots.get(slot) ?? 0;
   }
 
   #stop({ conversation, sender }: T): Flow<T> {
     const flow = this.#conversations.get(conversation)?.get(sender);
     if (flow?.phase.kind !== "running") throw new Error("this message has no running step");
-    this.#usedSlots.set(flow.phase.slot, (this.#usedSlots.get(flow.phase.slot) ?? 0) - 1);
+    this.#usedSlots.set(flow.phase.slot, this.#used(flow.phase.slot) - 1);
     flow.phase = { kind: "waiting" };
     flow.party.isRunning = false;
     return flow;
@@ -260,7 +272,7 @@ export class FairScheduler<T extends Job> {
     flow.phase = { kind };
     this.#delayed.set(flow, now + waitMs);
     // The sender may be blocked or retired by then.
-    if (flow.step === "handle") flow.step = "check";
+    if (callsHandler(flow.step)) flow.step = "check";
     this.#requeueConversation(flow);
     return waitMs;
   }
