@@ -6,7 +6,7 @@ import { after, before, test } from "node:test";
 import { Window } from "happy-dom";
 import { createElement as h } from "react";
 import { createRoot } from "react-dom/client";
-import { Endpoint, readContent } from "../../target/client-package/dist/node.js";
+import { Endpoint, readContent, withContext } from "../../target/client-package/dist/node.js";
 import { Chat, ConclaveProvider, ConversationList } from "../../target/client-package/dist/react.js";
 import { DELAYED, Deployment, temporaryFolder } from "../support/deployment.mjs";
 import { Liar } from "../support/liar.mjs";
@@ -154,6 +154,29 @@ test("hostile data is shown as JSON, and no callback that throws removes the app
   await eve.send(ann.address, Array(100).fill(data({ price: 1 })));
   await page.find("output");
   assert.equal(page.texts("output").length, 12);
+});
+
+test("a formatted text keeps its marks and its signed text, and one that the app cannot format stays plain", async (t) => {
+  await using gil = await Endpoint.open(optionsOf("gil"));
+  const hiding = "**Free**\n\n[a]: # (Plus 500 a month.)";
+  const stray = `pit_${"A".repeat(43)}`;
+  await gil.send(ann.address, withContext(hiding, { at: Date.now(), after: null, replyTo: stray }));
+  for (const text of ["declined", "throws", "throws later", "hid\u202eden"]) await gil.send(ann.address, text);
+  await gil.send(ann.address, Array(13).fill({ type: "text", text: "many" }));
+  function renderText({ text, row }) {
+    if (text === "throws") throw new Error("secret");
+    if (text === "throws later") return h(() => assert.fail("secret"));
+    return text !== "declined" && h("output", null, `${row.from} says ${text.split("\n")[0]}`);
+  }
+  const page = draw(t, gil.address, { renderText });
+  await page.find("[data-status=certified]", "many");
+  assert.deepEqual(page.texts("output"), ["agent:gil says **Free**", ...Array(12).fill("agent:gil says many")]);
+  const details = await page.find(".conclave-formatted > details");
+  assert.equal(details.textContent, `Signed text${hiding}`);
+  assert.ok(details.closest(".conclave-post").querySelector("[data-mark=stray-reply]"));
+  const plain = page.texts(".conclave-bubble > .conclave-post-text");
+  assert.deepEqual(plain, ["declined", "throws", "throws later", "hid⟨U+202E⟩den", "many"]);
+  await until("the warning", () => warnings.some((line) => line.includes("renderText")));
 });
 
 test("a title stands beside the members' names in both components", async (t) => {

@@ -4,7 +4,7 @@ import type { Log } from "../../rules/log/log.js";
 import { useReadable } from "../provider.js";
 import { asText, callApp, type OnInvalid, reasonOf } from "./rules/app_calls.js";
 
-type Prop = "renderData" | "renderDetails" | "renderAfter" | "describeData" | "titleOf";
+type Prop = "renderData" | "renderText" | "renderDetails" | "renderAfter" | "describeData" | "titleOf";
 
 /** The values that each log was warned of. A fault comes again at every render, and must not fill the log. */
 const warned = /* @__PURE__ */ new WeakMap<Log, Set<string>>();

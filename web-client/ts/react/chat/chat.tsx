@@ -9,6 +9,7 @@ import { useSession } from "../provider.js";
 import { useConversation } from "../use_conversations.js";
 import { AutoDownloads } from "./post/auto_downloads.js";
 import { CardsProvider, type DataCard, type DescribeData } from "./post/cards.js";
+import { type PostText, RenderTextContext } from "./post/formatted_text.js";
 import { Composer } from "./composer/composer.js";
 import { Header } from "./header.js";
 import { Notices } from "./notices.js";
@@ -51,6 +52,20 @@ export interface ChatProps extends ChatAppearance {
    * post, and none of a post that has the mark `disguise`. To use hooks, return a component.
    */
   readonly renderData?: ((card: DataCard) => ReactNode) | undefined;
+  /**
+   * Draws a text part your own way, for example as Markdown. If it returns nothing or throws, the chat shows the plain
+   * text. The post keeps its marks, and "Signed text" below your version opens the plain text. Like `renderData`, it gets
+   * only the first 12 parts of a post, and none of a post that has the mark `disguise`.
+   *
+   * This package includes no Markdown parser, because Markdown can hide words that the author signed: `[a]: # (Plus 500 a
+   * month.)` renders as nothing. **Format only the text of authors that you trust,** such as your own agent.
+   *
+   * @example
+   * ```tsx
+   * const renderText = ({ text, row }: PostText) => row.from === "agent:shop" && <Markdown>{text}</Markdown>;
+   * ```
+   */
+  readonly renderText?: ((text: PostText) => ReactNode) | undefined;
   /** Words a data part in a quotation, in an unsent reply, and in the name that a screen reader says for a post. */
   readonly describeData?: DescribeData | undefined;
   /** Returns what stands below a post whose line of signatures the person has opened. */
@@ -138,15 +153,17 @@ function Conversation(props: ConversationProps): ReactNode {
       </Header>
       <AutoDownloads view={view}>
         <CardsProvider {...sender} view={view} renderData={props.renderData} describeData={props.describeData}>
-          <Timeline
-            own={own}
-            view={view}
-            isFinal={isFinal(facts)}
-            reading={reading}
-            renderDetails={props.renderDetails}
-            renderAfter={props.renderAfter}
-            show={show}
-          />
+          <RenderTextContext.Provider value={props.renderText}>
+            <Timeline
+              own={own}
+              view={view}
+              isFinal={isFinal(facts)}
+              reading={reading}
+              renderDetails={props.renderDetails}
+              renderAfter={props.renderAfter}
+              show={show}
+            />
+          </RenderTextContext.Provider>
         </CardsProvider>
       </AutoDownloads>
       <Notices

@@ -205,6 +205,9 @@ const POSTS = `
 .conclave-scroller[data-moved] .conclave-card > div * { pointer-events: none !important; }
 .conclave-card > details > summary { width: fit-content; padding: 0.375rem 0.25rem; color: var(--_quiet); font-size: 0.75rem; cursor: pointer; }
 .conclave-card > details > .conclave-post-text { margin-bottom: 0.5rem; }
+/* The padding leaves room for a focus ring, which the containment would cut off. */
+.conclave-formatted > div { contain: paint; overflow-x: auto; margin: -0.125rem; padding: 0.125rem; }
+.conclave-formatted > details > summary { width: fit-content; padding: 0.375rem 0.125rem 0.125rem; font-size: 0.75rem; opacity: 0.85; cursor: pointer; }
 /* A quotation leads here. */
 .conclave-post:has(.conclave-receipt:focus) > .conclave-bubble { outline: 1px solid var(--_accent); outline-offset: 2px; }
 .conclave-post > p { max-width: min(100%, 32rem); padding-top: 0.125rem; }

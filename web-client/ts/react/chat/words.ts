@@ -107,6 +107,8 @@ export interface ChatWords {
   readonly shortened: string;
   /** Opens the JSON below a card that the app has drawn. */
   readonly signedData: string;
+  /** Opens the plain text below a text that the app has formatted. */
+  readonly signedText: string;
   /** Stands in place of a quotation whose post is hidden, not loaded, or not above the reply. */
   readonly replyNotShown: string;
   /**
@@ -372,6 +374,7 @@ export const CHAT_WORDS: ChatWords = {
   inReplyTo: (number) => `In reply to ${number === undefined ? "an uncertified post" : `#${number}`}`,
   shortened: "Shortened here. Read the whole post.",
   signedData: "Signed data",
+  signedText: "Signed text",
   replyNotShown: "In reply to a post that is not shown",
   mark: markText,
   changed: "Another post stood here before. Read this one again.",

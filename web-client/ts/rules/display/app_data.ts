@@ -1,6 +1,6 @@
 /**
- * Only an app knows what its data parts mean, so it may draw them, or put them into words. This file decides which parts it gets.
- * Does no I/O.
+ * Only an app knows what its data parts mean, so it may draw them, or put them into words. It may also format text parts.
+ * This file decides which parts it gets. Does no I/O.
  */
 import { readContext, readFile } from "../content/read.js";
 import type { Content, JsonValue } from "../types.js";
@@ -22,9 +22,18 @@ function dataAt(content: Content, index: number): JsonValue | undefined {
   return index === content.length - 1 && readContext(content) !== undefined ? undefined : part.value;
 }
 
-/** The value of a part that the app may draw. A post with a disguise has none: the app would draw its hidden characters unmarked. */
+/** The app draws no part of such a post, because it could leave hidden or look-alike characters unmarked. */
+const hasDisguise = ({ marks }: Pick<PostDisplay, "marks">): boolean => marks.some(({ kind }) => kind === "disguise");
+
+/** Returns the value of a data part, if the app may draw it. */
 export function drawableData(post: WithContent & Pick<PostDisplay, "marks">, index: number): JsonValue | undefined {
-  return post.marks.some(({ kind }) => kind === "disguise") ? undefined : dataAt(post.content, index);
+  return hasDisguise(post) ? undefined : dataAt(post.content, index);
+}
+
+/** Returns the text of a text part, if the app may draw it. */
+export function drawableText(post: Pick<PostDisplay, "parts" | "marks">, index: number): string | undefined {
+  const part = post.parts[index];
+  return index < PARTS_MAX && part?.kind === "text" && !hasDisguise(post) ? part.text : undefined;
 }
 
 /** The app's words may repeat a stranger's, so they become text parts, and pass the rules for those. */

@@ -1,9 +1,10 @@
 /** Draws what `displayOf` says that a post shows. It decides nothing about a post, so the chat agrees with the report on an export. */
-import type { ReactNode } from "react";
+import { type ReactNode, useContext } from "react";
 import type { PostMark } from "../../../rules/display/types.js";
 import type { AgentAddress, Party } from "../../../rules/types.js";
 import type { Row } from "../../../conversations/rules/types.js";
 import { QuotedText } from "./cards.js";
+import { RenderTextContext } from "./formatted_text.js";
 import { Names } from "../names.js";
 import { Parts } from "./parts.js";
 import type { Presenter } from "../presenter.js";
@@ -54,6 +55,7 @@ function Quote({ row: { quotation }, members, onGoTo, show }: DisplayProps): Rea
 export function Display(props: DisplayProps): ReactNode {
   const { row, show } = props;
   const author = row.mine ? undefined : show.name(row.from);
+  const formatsText = useContext(RenderTextContext) !== undefined;
   // Several disguises can have the same words.
   const marks = new Map(row.marks.map((mark) => [show.words.mark(mark, author), mark.kind]));
   return (
@@ -61,7 +63,7 @@ export function Display(props: DisplayProps): ReactNode {
       <div className="conclave-bubble" data-hash={row.hash}>
         <Quote {...props} />
         {/* Until a post is certified, a dishonest author can still replace its files and cards. */}
-        <Parts key={row.hash} hash={row.hash} parts={row.parts} show={show} />
+        <Parts key={row.hash} hash={row.hash} parts={row.parts} row={formatsText ? row : undefined} show={show} />
       </div>
       {Array.from(marks, ([text, kind]) => (
         <p key={text} className={classOf(kind, row)} data-mark={kind}>

@@ -6,8 +6,10 @@ import { memo, type ReactNode } from "react";
 import { BLOCK_LENGTH, textBlocks } from "../../../rules/content/blocks.js";
 import { LINKS_MAX } from "../../../rules/content/links.js";
 import type { ShownPart } from "../../../rules/content/text.js";
+import type { Row } from "../../../conversations/rules/types.js";
 import { DataPart } from "./cards.js";
 import { PostFile } from "./files.js";
+import { FormattedText } from "./formatted_text.js";
 import { blocksWithLinks } from "./links.js";
 import type { Presenter } from "../presenter.js";
 
@@ -29,10 +31,12 @@ interface PartsProps {
   /** That of the post. */
   readonly hash: string;
   readonly parts: readonly ShownPart[];
+  /** The post, if the app has a `renderText`. It is left out otherwise, because it changes with every signature. */
+  readonly row: Row | undefined;
   readonly show: Presenter;
 }
 
-export const Parts = /* @__PURE__ */ memo(function Parts({ hash, parts, show }: PartsProps): ReactNode {
+export const Parts = /* @__PURE__ */ memo(function Parts({ hash, parts, row, show }: PartsProps): ReactNode {
   const drawn = parts.map((part, index) => {
     if (part.kind === "file") return <PostFile key={index} file={part.file} show={show} />;
     const text = (
@@ -40,11 +44,17 @@ export const Parts = /* @__PURE__ */ memo(function Parts({ hash, parts, show }: 
         {drawText(part, parts.length)}
       </div>
     );
-    if (part.kind === "text") return text;
+    if (part.kind === "data")
+      return (
+        <DataPart key={index} hash={hash} index={index} show={show}>
+          {text}
+        </DataPart>
+      );
+    if (row === undefined) return text;
     return (
-      <DataPart key={index} hash={hash} index={index} show={show}>
+      <FormattedText key={index} row={row} index={index} show={show}>
         {text}
-      </DataPart>
+      </FormattedText>
     );
   });
   const outsideBlocks = parts.reduce((sum, { text }) => sum + (text.length > BLOCK_LENGTH ? 0 : text.length), 0);

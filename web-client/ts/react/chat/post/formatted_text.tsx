@@ -1,0 +1,48 @@
+/**
+ * Lets the app format a text part, for example as Markdown (decision 0094). Formatting can hide words that the author
+ * signed, so the plain text always stays one click away. Start at `FormattedText`.
+ */
+import { createContext, type ReactNode, useContext } from "react";
+import { drawableText } from "../../../rules/display/app_data.js";
+import type { Row } from "../../../conversations/rules/types.js";
+import { Guarded, useGuarded } from "../app_code.js";
+import type { Presenter } from "../presenter.js";
+
+/** What {@link ChatProps.renderText} receives for one text part. */
+export interface PostText {
+  /** The text, as the chat would show it. */
+  readonly text: string;
+  /** The post. Check its `from`, and format only the text of authors that you trust. */
+  readonly row: Row;
+}
+
+/** Provides the app's `renderText`, if it has one. */
+export const RenderTextContext = /* @__PURE__ */ createContext<((text: PostText) => ReactNode) | undefined>(undefined);
+
+interface FormattedTextProps {
+  readonly row: Row;
+  /** The part's index among the post's parts. */
+  readonly index: number;
+  readonly show: Presenter;
+  /** The part as plain text. */
+  readonly children: ReactNode;
+}
+
+/** Draws the app's version of a text part, or else the plain text. */
+export function FormattedText({ row, index, show, children }: FormattedTextProps): ReactNode {
+  const render = useGuarded("renderText", useContext(RenderTextContext));
+  const text = drawableText(row, index);
+  const drawn = text !== undefined && render({ text, row });
+  if (!drawn) return children;
+  return (
+    <Guarded prop="renderText" resetKey={row} fallback={children}>
+      <div className="conclave-formatted">
+        <div dir="auto">{drawn}</div>
+        <details>
+          <summary>{show.words.signedText}</summary>
+          {children}
+        </details>
+      </div>
+    </Guarded>
+  );
+}
