@@ -33,6 +33,7 @@ function deviceOf(name) {
 }
 
 const ordersOf = async ({ user }) => (await call("stored", "order:")).filter((order) => order.user === user);
+const questionsOf = ({ user }) => `question:${encodeURIComponent(user)}:`;
 const postOf = (text, to) => withContext(text, { at: Date.now(), after: null, ...(to && { replyTo: to.hash }) });
 
 /** Returns the assistant's reply. */
@@ -75,12 +76,12 @@ test("a yes does nothing after a newer question, after a no, and after a day", a
   await using cem = await deviceOf("cem");
   const replaced = await say(cem, "order tea");
   const refused = await say(cem, "order coffee");
-  assert.equal((await call("stored", `question:${cem.user}`)).length, 1);
+  assert.equal((await call("stored", questionsOf(cem))).length, 1);
   await say(cem, "Yes", replaced);
   assert.match((await say(cem, "No", refused)).text, /will not/);
   await say(cem, "Yes", refused);
   const old = await say(cem, "order milk");
-  await call("age", `question:${cem.user}`, 25 * 3_600_000);
+  await call("age", questionsOf(cem), 25 * 3_600_000);
   await say(cem, "Yes", old);
   assert.deepEqual(await ordersOf(cem), []);
 });
@@ -97,4 +98,13 @@ test("a yes does nothing if its device was retired a moment ago", async () => {
   // Messages come one at a time, so the yes has been handled before this one.
   await say(phone, "Hello");
   assert.deepEqual(await ordersOf(phone), []);
+});
+
+test("a question on one device stays open when the user gets another one on a second device", async () => {
+  await using laptop = await deviceOf("eva");
+  await using phone = await deviceOf("eva");
+  const first = await say(laptop, "order a desk");
+  await say(phone, "order a lamp");
+  assert.match((await say(laptop, "Yes", first)).text, /I have ordered/);
+  assert.partialDeepStrictEqual(await ordersOf(laptop), [{ item: "a desk" }]);
 });

@@ -1,4 +1,5 @@
 // The starter's Worker, with the name that `AgentObjects` gives to its binding, and with methods for `AgentObjects.call`.
+// assistant_template.test.mjs runs a copy of this file on the assistant template.
 import worker, { Assistant as RealAssistant } from "../../apps/cli/init/templates/chat/worker/index.ts";
 
 export * from "../../apps/cli/init/templates/chat/worker/index.ts";
@@ -6,6 +7,17 @@ export * from "../../apps/cli/init/templates/chat/worker/index.ts";
 export class Assistant extends RealAssistant {
   #repeats = false;
   #gate;
+  #isLate = false;
+
+  /** While it is set, the agent finds that each post arrived long ago. */
+  setLate(isLate) {
+    this.#isLate = isLate;
+  }
+
+  use(action) {
+    const get = (endpoint, key) => (key === "receivedAt" ? async () => [1] : endpoint[key]);
+    return super.use((endpoint) => action(this.#isLate ? new Proxy(endpoint, { get }) : endpoint));
+  }
 
   /** The next message passes the library's checks, and then waits for `release`. */
   hold() {
@@ -37,8 +49,8 @@ export class Assistant extends RealAssistant {
     return Array.from(this.ctx.storage.kv.list({ prefix }), ([, value]) => value);
   }
 
-  age(key, ms) {
-    const question = this.ctx.storage.kv.get(key);
+  age(prefix, ms) {
+    const [[key, question]] = this.ctx.storage.kv.list({ prefix });
     this.ctx.storage.kv.put(key, { ...question, expiresAt: question.expiresAt - ms });
   }
 }

@@ -1,5 +1,6 @@
-import { Chat, ConversationList, useDevices, useSelectedConversation } from "@conclave/client/react";
-import { describeData, renderData } from "./cards.tsx";
+import { ConversationList, useDevices, useSelectedConversation } from "@conclave/client/react";
+import { describeData } from "./cards.tsx";
+import { Conversation } from "./Conversation.tsx";
 import { Devices } from "./Devices.tsx";
 import { NewConversation } from "./NewConversation.tsx";
 import { Page } from "./Page.tsx";
@@ -19,14 +20,7 @@ export function App({ user }: { user: string }) {
         </aside>
         <div className="conversation">
           <a href="#">← Conversations</a>
-          <Chat
-            address={address}
-            onSelect={select}
-            renderData={renderData}
-            describeData={describeData}
-            verifyUrl="/conclave/verify/"
-            autoFocus
-          />
+          <Conversation />
         </div>
       </main>
     </Page>

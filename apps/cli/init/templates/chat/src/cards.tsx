@@ -1,8 +1,20 @@
-// Draws the assistant's proposals, which worker/assistant.ts sends as data.
+// Draws the assistant's proposals, which worker/orders.ts sends as data.
 
-import { type DataCard, useConnection } from "@conclave/client/react";
+import { readContent } from "@conclave/client";
+import type { Row } from "@conclave/client/app";
+import {
+  type DataCard,
+  useConnection,
+  useConversation,
+  useEndpoint,
+  useSelectedConversation,
+} from "@conclave/client/react";
+import { useEffect, useState } from "react";
 
-const ASSISTANT = "agent:assistant";
+export const ASSISTANT = "agent:assistant";
+
+/** How long a proposal can be answered, as in worker/orders.ts. */
+const OPEN_MS = 86_400_000;
 
 /** Anybody can send any data. So this accepts only the assistant's, and only if the card shows every field. */
 function readProposal(data: unknown, from: string) {
@@ -22,9 +34,10 @@ export function renderData(card: DataCard) {
   return proposal && <Proposal {...proposal} {...card} />;
 }
 
-function Proposal({ item, user, replies, canReply, reply }: { item: string; user: string } & DataCard) {
+function Proposal({ item, user, row, replies, canReply, reply }: { item: string; user: string } & DataCard) {
   const isAsked = useConnection().user === user;
   const answer = replies.find(({ from }) => from === user);
+  const state = useProposalState(row, user);
   return (
     <div className="proposal">
       <h3>
@@ -32,7 +45,9 @@ function Proposal({ item, user, replies, canReply, reply }: { item: string; user
       </h3>
       <p className="quiet">For {user.replace("user:", "")}</p>
       {answer && <p>Answered: {answer.text}</p>}
-      {!answer && isAsked && (
+      {!answer && state === "replaced" && <p>Replaced by a newer question</p>}
+      {!answer && state === "expired" && <p>Expired</p>}
+      {!answer && state === "open" && isAsked && (
         <fieldset disabled={!canReply}>
           <button className="primary" onClick={() => reply("Yes")}>
             Yes
@@ -42,4 +57,31 @@ function Proposal({ item, user, replies, canReply, reply }: { item: string; user
       )}
     </div>
   );
+}
+
+/** A proposal is open until the assistant makes another one to the same user, or a day has passed. */
+function useProposalState(proposal: Row, user: string) {
+  const { rows, isLoading } = useConversation(useSelectedConversation().address);
+  const hasExpired = useHasPassed((proposal.at ?? 0) + OPEN_MS);
+  if (isLoading) return "loading";
+  if (rows.findLast((row) => isProposalFor(row, user))?.hash !== proposal.hash) return "replaced";
+  return hasExpired ? "expired" : "open";
+}
+
+function isProposalFor(row: Row, user: string) {
+  // oxlint-disable-next-line conclave/no-raw-content -- The data is only compared here, and not shown.
+  return readContent(row.content).data.some((data) => readProposal(data, row.from)?.user === user);
+}
+
+/** Whether `time` has passed by the backend's clock. The component renders again when it does. */
+function useHasPassed(time: number) {
+  const endpoint = useEndpoint();
+  const [hasElapsed, setHasElapsed] = useState(false);
+  useEffect(() => {
+    if (!endpoint) return;
+    // Estimate: the agent checks the time itself.
+    const timer = setTimeout(() => setHasElapsed(true), Math.max(time - endpoint.now(), 0));
+    return () => clearTimeout(timer);
+  }, [endpoint, time]);
+  return hasElapsed;
 }

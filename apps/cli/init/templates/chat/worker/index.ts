@@ -2,6 +2,7 @@
 
 import { agentWithSecret, routeOperator } from "@conclave/client/cloudflare";
 import { routeConclave } from "conclave/worker";
+import { routeAssistant } from "./assistant_routes.ts";
 import { authenticate, routeLogin } from "./login.ts";
 
 export { ConclaveEntrypoint, ConclaveRegistry, ConclaveSequencer, ConclaveShard } from "conclave/worker";
@@ -24,10 +25,10 @@ async function routeApp(request: Request, env: Env): Promise<Response> {
   // Another site can make a browser send a form here, with the user's cookie.
   if ((request.headers.get("origin") ?? origin) !== origin) return new Response(null, { status: 403 });
 
-  if (request.method === "POST" && pathname === "/api/assistant") {
-    if ((await authenticate(request)) === null) return new Response(null, { status: 401 });
-    // Nobody can write to the assistant until it has registered its name. `start` does that, and returns its address.
-    return Response.json(await env.Assistant.getByName("assistant").start());
+  if (pathname.startsWith("/api/assistant")) {
+    const login = await authenticate(request);
+    if (login === null) return new Response(null, { status: 401 });
+    return routeAssistant(request, env, `user:${login.user}`);
   }
   return (await routeLogin(request)) ?? new Response(null, { status: 404 });
 }

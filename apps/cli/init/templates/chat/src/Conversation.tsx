@@ -1,0 +1,17 @@
+import { Chat, useSelectedConversation } from "@conclave/client/react";
+import { describeData, renderData } from "./cards.tsx";
+
+/** The open conversation. */
+export function Conversation() {
+  const { address, select } = useSelectedConversation();
+  return (
+    <Chat
+      address={address}
+      onSelect={select}
+      renderData={renderData}
+      describeData={describeData}
+      verifyUrl="/conclave/verify/"
+      autoFocus
+    />
+  );
+}

@@ -1,0 +1,12 @@
+// The routes through which the page reaches the assistant. Only a signed-in user gets here.
+
+export async function routeAssistant(request: Request, env: Env, _user: string): Promise<Response> {
+  const assistant = env.Assistant.getByName("assistant");
+  switch (`${request.method} ${new URL(request.url).pathname}`) {
+    // Nobody can write to the assistant until it has registered its name. `start` does that, and returns its address.
+    case "POST /api/assistant":
+      return Response.json(await assistant.start());
+    default:
+      return new Response(null, { status: 404 });
+  }
+}

@@ -1,0 +1,98 @@
+// Asks a user to approve an order, and places it once, on that user's certified "Yes".
+// src/cards.tsx draws the proposal. Replace the order with whatever your agent should do.
+
+import { contentText, type Endpoint, type Message, type Post, readContent } from "@conclave/client";
+import { judgePost, type Reply } from "@conclave/client/app";
+
+/** How long a proposal can be answered. src/cards.tsx removes the buttons after the same time. */
+const OPEN_MS = 86_400_000;
+
+const ORDERED = "I have ordered it, and kept the proof that you said yes.";
+const NOT_OPEN =
+  "That question is not open for you, so I have done nothing. You can answer only your latest one, once, within a day.";
+
+/** A proposal that a user has not answered yet. */
+interface Question {
+  /** The hash of the user's post to which the proposal replies. */
+  request: string;
+  expiresAt: number;
+}
+
+/** A press of a card's button. */
+interface Choice {
+  /** The hash of the proposal. */
+  replyTo: string;
+  isYes: boolean;
+}
+
+/** Recognises the post that a card's button sends. A typed "Yes" replies to no post, so it is not a choice. */
+export function readChoice({ content }: Post): Choice | undefined {
+  const text = contentText(content);
+  const replyTo = readContent(content).context?.replyTo;
+  return replyTo && (text === "Yes" || text === "No") ? { replyTo, isYes: text === "Yes" } : undefined;
+}
+
+/** Returns the item of one of the agent's own posts, if that post is a proposal. */
+export function proposedItem({ content }: Pick<Post, "content">): string | undefined {
+  return Object(readContent(content).data[0]).order;
+}
+
+/** The user is escaped, so that one user's prefix never matches another user's keys. */
+const keyOf = (kind: "question" | "order", user: string, id = "") => `${kind}:${encodeURIComponent(user)}:${id}`;
+
+export class Orders {
+  readonly #kv: SyncKvStorage;
+
+  constructor(kv: SyncKvStorage) {
+    this.#kv = kv;
+  }
+
+  /** Returns the proposal, as the reply to `request`. It replaces the user's previous one in that conversation. */
+  propose(user: string, item: string, request: Message): Reply {
+    const question: Question = { request: request.hash, expiresAt: Date.now() + OPEN_MS };
+    this.#kv.put(keyOf("question", user, request.address), question);
+    return [
+      { type: "text", text: "Shall I go ahead?" },
+      { type: "data", value: { order: item, for: user } },
+    ];
+  }
+
+  /** Places or declines the order, if `answer` replies to the open proposal of its author. Returns the reply. */
+  async decide(endpoint: Endpoint, answer: Message, { replyTo, isYes }: Choice): Promise<string> {
+    const { address, author } = answer;
+    // The user may have retired a stolen device a moment ago, so ask the Registry again.
+    const { from, device } = await judgePost(endpoint, address, answer, { maxAgeMs: 0 });
+    const orderKey = keyOf("order", from, answer.hash);
+    // After a crash, the same answer is delivered again.
+    if (this.#kv.get(orderKey)) return ORDERED;
+
+    const questionKey = keyOf("question", from, address);
+    const question = this.#kv.get<Question>(questionKey);
+    if (device !== "ok" || !question || question.expiresAt < Date.now()) return NOT_OPEN;
+    // A reply of `onMessage` is stored under the hash of the post that it answers.
+    const sent = await endpoint.findSent(address, question.request);
+    const proposal = sent && (await endpoint.proof(address, sent.postId, { author: endpoint.address }));
+    // The item comes from the signed post, because a handler that runs again after a crash can reply differently.
+    const item = proposal && proposedItem(proposal);
+    if (proposal?.hash !== replyTo || item === undefined) return NOT_OPEN;
+    if (!isYes) {
+      this.#kv.delete(questionKey);
+      return "I will not order it.";
+    }
+
+    const yes = await endpoint.proof(address, answer.postId, { author });
+    // This is the action. With no `await` between them, both writes are stored or neither is.
+    this.#kv.put(orderKey, { user: from, item, proofs: [proposal.file, yes.file] });
+    this.#kv.delete(questionKey);
+    return ORDERED;
+  }
+
+  /** Deletes a user's questions and orders. */
+  erase(user: string): void {
+    for (const prefix of [keyOf("question", user), keyOf("order", user)]) {
+      // Keep only the keys, because the proofs of all orders may not fit into memory.
+      const keys = Array.from(this.#kv.list({ prefix }), ([key]) => key);
+      for (const key of keys) this.#kv.delete(key);
+    }
+  }
+}
