@@ -119,9 +119,10 @@ export class UserMachine {
   }
 
   /** Makes a starter app, and continues in its folder. Its packages are links, because an install would take longer than a test. */
-  async initStarter() {
+  async initStarter(template = "chat") {
     Object.assign(this.env, { WRANGLER_SEND_METRICS: "false", CLOUDFLARE_CF_FETCH_ENABLED: "false", NO_COLOR: "1" });
-    await this.unpack("conclave", "@conclave/client").run(0, "init", "app", "--from", this.#release, "--no-install");
+    const options = ["--template", template, "--from", this.#release, "--no-install"];
+    await this.unpack("conclave", "@conclave/client").run(0, "init", "app", ...options);
     fs.renameSync(this.file("node_modules"), this.file("app/node_modules"));
     this.folder = this.file("app");
     this.linkDependencies();

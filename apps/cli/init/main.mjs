@@ -18,10 +18,28 @@ const OPERATOR_TOKEN = [
   `CONCLAVE_OPERATOR_TOKEN=${newSecret()}`,
 ];
 
-/** The lines of `.dev.vars` for each template. An app has the files of `templates/common`, and those of its template's folder. */
+const MODEL = [
+  "# The assistant's model: any OpenAI-compatible API. README.md has examples.",
+  "MODEL_URL=",
+  "MODEL_NAME=",
+  "MODEL_API_KEY=",
+];
+
+/**
+ * @typedef {object} Template
+ * @property {string[]} layers The folders in `templates/` that make up the app. A later folder's files replace those of an earlier
+ *   one, except that its `package.json` adds to the earlier `dependencies`.
+ * @property {string[]} variables The lines of `.dev.vars`.
+ */
+
+/** @type {Map<string, Template>} */
 const TEMPLATES = new Map([
-  ["chat", [...STAND_IN_LOGIN, ...OPERATOR_TOKEN]],
-  ["plain", []],
+  ["chat", { layers: ["common", "chat"], variables: [...STAND_IN_LOGIN, ...OPERATOR_TOKEN] }],
+  [
+    "assistant",
+    { layers: ["common", "chat", "assistant"], variables: [...MODEL, ...STAND_IN_LOGIN, ...OPERATOR_TOKEN] },
+  ],
+  ["plain", { layers: ["common", "plain"], variables: [] }],
 ]);
 
 const PACKAGES = ["@conclave/client", "conclave"];
@@ -58,7 +76,7 @@ export const main = defineCommand(
       template: {
         type: "string",
         usage: "--template NAME",
-        help: "chat or plain [default: chat]",
+        help: "chat, assistant or plain [default: chat]",
       },
       from: {
         type: "string",
@@ -69,14 +87,15 @@ export const main = defineCommand(
     },
     details: `FOLDER must be new or empty. The templates:
 
-  chat   People sign in, and talk to each other and to the app's agent. In React.
-  plain  The backend, and a small page without a framework or a login.`,
+  chat       People sign in, and talk to each other and to the app's agent. In React.
+  assistant  The chat, with a language model behind its agent.
+  plain      The backend, and a small page without a framework or a login.`,
   },
   async (options, folder) => {
-    const { template = "chat" } = options;
-    const variables = TEMPLATES.get(template);
-    if (variables === undefined) {
-      throw new UsageFailure(`there is no template "${template}"; choose one of ${[...TEMPLATES.keys()].join(", ")}`);
+    const { template: name = "chat" } = options;
+    const template = TEMPLATES.get(name);
+    if (template === undefined) {
+      throw new UsageFailure(`there is no template "${name}"; choose one of ${[...TEMPLATES.keys()].join(", ")}`);
     }
     // The repository's own copy is not marked private, and must not send npm to the registry for these names.
     built("runtime");
@@ -84,7 +103,7 @@ export const main = defineCommand(
       throw new Failure(`${folder} is not empty; choose another name`);
     }
     const release = options.from ?? (manifest.private ? ownReleaseFolder() : undefined);
-    writeApp(folder, template, variables, takePackages(folder, release));
+    writeApp(folder, template, takePackages(folder, release));
     warnOfOldNode(folder);
     if (!options["no-install"]) await install(folder);
     const steps = [
@@ -126,15 +145,16 @@ function takePackages(folder, release) {
   return { required: sources(PACKAGES), optional: gateways.length > 0 ? sources(gateways) : undefined };
 }
 
-/** @param {string} folder @param {string} template @param {string[]} variables @param {ReturnType<typeof takePackages>} sources */
-function writeApp(folder, template, variables, { required, optional }) {
+/** @param {string} folder @param {Template} template @param {ReturnType<typeof takePackages>} sources */
+function writeApp(folder, { layers, variables }, { required, optional }) {
   const file = (/** @type {string} */ name) => path.join(folder, name);
-  for (const part of ["common", template]) copy(new URL(`templates/${part}`, import.meta.url), folder);
+  const sources = layers.map((layer) => new URL(`templates/${layer}/`, import.meta.url));
+  for (const source of sources) copy(source, folder);
   // Neither git nor npm would carry these two files in a template.
   fs.writeFileSync(file(".gitignore"), `${IGNORED.join("\n")}\n`);
   fs.writeFileSync(file(".dev.vars"), `${[...variables, ...QUIET_LOG].join("\n")}\n`);
 
-  const { dependencies, devDependencies, ...rest } = readJson(file("package.json"));
+  const { dependencies, devDependencies, ...rest } = mergedManifest(sources);
   // That note is for those who update the template.
   delete rest.heldBack;
   writeJson(file("package.json"), {
@@ -150,6 +170,13 @@ function writeApp(folder, template, variables, { required, optional }) {
     .replace("{{name}}", name)
     .replace("{{identifier}}", `${name}-${randomBytes(4).toString("hex")}`);
   fs.writeFileSync(file("wrangler.jsonc"), settings);
+}
+
+/** Returns the first layer's `package.json`, with the `dependencies` of all layers. */
+function mergedManifest(/** @type {URL[]} */ sources) {
+  const files = sources.map((source) => new URL("package.json", source)).filter((file) => fs.existsSync(file));
+  const manifests = files.map((file) => readJson(file));
+  return { ...manifests[0], dependencies: Object.assign({}, ...manifests.map(({ dependencies }) => dependencies)) };
 }
 
 /** The folder's name, as far as Cloudflare allows it in the name of a Worker. */

@@ -30,7 +30,7 @@ export function copy(/** @type {string | URL} */ from, /** @type {string} */ to)
 }
 
 /** Reads a JSON file. The error does not quote the file, which may hold secrets. */
-export function readJson(/** @type {string} */ file) {
+export function readJson(/** @type {string | URL} */ file) {
   const text = fs.readFileSync(file, "utf8");
   try {
     return JSON.parse(text);

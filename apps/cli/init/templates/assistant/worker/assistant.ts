@@ -1,0 +1,120 @@
+// The app's own agent, with a language model. It lives in a Durable Object, and sleeps until somebody writes to it.
+
+import type { Endpoint, Message, UserAddress } from "@conclave/client";
+import type { MessageContext, Reply } from "@conclave/client/app";
+import { AgentObject } from "@conclave/client/cloudflare";
+import type { LanguageModel } from "ai";
+import { Draft } from "./draft.ts";
+import { configuredModel, generate, isRejection, mayRefusePictures } from "./model.ts";
+import { Orders, readChoice } from "./orders.ts";
+import { isPicture, PictureLoader, type Pictures } from "./pictures.ts";
+import { filesOf, isNewChat, isSuperseded, readTurns, REJECTED, toMessages } from "./prompt.ts";
+
+/** Below the five minutes after which `onMessage` fails, so that a slow model's text is not lost. */
+const ANSWER_MS_MAX = 240_000;
+
+/** How long a message is retried while the model is unreachable. */
+const OUTAGE_MS_MAX = 3_600_000;
+
+export class Assistant extends AgentObject<Env> {
+  readonly #orders = new Orders(this.ctx.storage.kv);
+  readonly #pictures = new PictureLoader((error) => this.onError(error));
+  /** The answers in progress, by the hash of the post that they answer. */
+  readonly #drafts = new Map<string, Draft>();
+
+  protected options() {
+    // How many users can get an answer at the same time.
+    return { concurrency: 32 };
+  }
+
+  /** Receives each post once it is certified, and returns the reply. If it throws, the post is delivered again later. */
+  protected onMessage(message: Message, context: MessageContext) {
+    // Code decides about an order. The model has no say in it.
+    const choice = readChoice(message);
+    if (choice) return this.use((endpoint) => this.#orders.decide(endpoint, message, choice));
+
+    if (isNewChat(message)) return "This is a new chat. I will ignore the messages above.";
+    const model = configuredModel(this.env);
+    if (!model) return "I cannot answer yet, because no language model is configured.";
+    return this.use((endpoint) => this.#answer(endpoint, model, message, context));
+  }
+
+  /** Called by `conclave operate erase-user`. */
+  protected onErase(user: UserAddress) {
+    this.#orders.erase(user);
+  }
+
+  /** Streams the answer to a post of `user`. Returns `null` if the model is not writing one. */
+  readDraft(post: string, user: string) {
+    return this.#draftOf(post, user)?.read() ?? null;
+  }
+
+  /** Stops the answer to a post of `user`. The text so far becomes the reply. */
+  stopDraft(post: string, user: string) {
+    this.#draftOf(post, user)?.end("stopped");
+  }
+
+  #draftOf(post: string, user: string) {
+    const draft = this.#drafts.get(post);
+    return draft?.user === user ? draft : undefined;
+  }
+
+  async #answer(endpoint: Endpoint, model: LanguageModel, message: Message, { from, signal }: MessageContext) {
+    const draft = new Draft(from);
+    this.#drafts.set(message.hash, draft);
+    const cutOff = () => draft.end("cut-off");
+    const timer = setTimeout(cutOff, ANSWER_MS_MAX);
+    signal.addEventListener("abort", cutOff);
+    endWhenSuperseded(endpoint, message, draft).catch((error) => this.onError(error));
+    try {
+      if (await isSuperseded(endpoint, message)) return undefined;
+      const item = await this.#write(endpoint, model, message, draft);
+      // A proposal is posted without the model's text, so the user's "Yes" covers only what the card shows.
+      return item !== undefined && !draft.ending ? this.#orders.propose(from, item, message) : replyOf(draft);
+    } catch (error) {
+      return draft.ending ? replyOf(draft) : await this.#apologiseOrRetry(endpoint, message, error);
+    } finally {
+      clearTimeout(timer);
+      draft.end("complete");
+      this.#drafts.delete(message.hash);
+    }
+  }
+
+  /** Lets the model write the draft, with the attached pictures if it accepts them. Resolves with the item that it proposes. */
+  async #write(endpoint: Endpoint, model: LanguageModel, message: Message, draft: Draft) {
+    const turns = await readTurns(endpoint, message);
+    const ask = async (pictures: Pictures, maxRetries?: number) => {
+      const item = await generate(model, toMessages(turns, pictures), draft, maxRetries);
+      const isLeftOut = filesOf(turns.slice(-1)).some((file) => isPicture(file) && !pictures.has(file.digest));
+      if (isLeftOut) draft.append("\n\n[The model could not see an attached picture.]");
+      return item;
+    };
+    return this.#pictures.load(endpoint, filesOf(turns), draft.signal, (pictures) => {
+      if (pictures.size === 0) return ask(pictures);
+      return ask(pictures, 0).catch((error) => (mayRefusePictures(error) ? ask(new Map()) : Promise.reject(error)));
+    });
+  }
+
+  /** Throws `error` again if it may be temporary. Otherwise, the user's later messages would wait behind this one forever. */
+  async #apologiseOrRetry(endpoint: Endpoint, { address, hash }: Message, error: unknown) {
+    const [receivedAt = 0] = await endpoint.receivedAt(address, [hash]);
+    if (!isRejection(error) && Date.now() < receivedAt + OUTAGE_MS_MAX) throw error;
+    this.onError(error);
+    return isRejection(error) ? REJECTED : "Sorry, I could not reach the model. Please try again later.";
+  }
+}
+
+/** Ends the draft as soon as its user writes again, instead of paying for an answer that will not be sent. */
+async function endWhenSuperseded(endpoint: Endpoint, message: Message, draft: Draft) {
+  for await (const event of endpoint.events({ signal: draft.signal })) {
+    const isFromAuthor = event.kind === "post" && event.stage === "certified" && event.author === message.author;
+    if (isFromAuthor && (await isSuperseded(endpoint, message))) draft.end("superseded");
+  }
+}
+
+function replyOf({ text, ending }: Draft): Reply {
+  if (ending === "superseded") return undefined;
+  if (ending === "stopped") return `${text}\n\n[Stopped]`.trim();
+  if (ending === "cut-off") return `${text}\n\n[Cut off, because the model took too long]`.trim();
+  return text.trim() || "Sorry, the model gave no usable answer. Please try again.";
+}

@@ -1,0 +1,157 @@
+// Follows docs/assistant.md in a browser, on the packed release and behind a slow link. A scripted server plays the model.
+// tests/agents/assistant_template.test.mjs has the rules of the template's Worker.
+
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { after, before, describe, test } from "node:test";
+import { assertAccessibleInBothThemes } from "../support/accessibility.mjs";
+import { launch } from "../support/browser.mjs";
+import { exportTo, press, send, showsCertified } from "../support/chat_page.mjs";
+import { Relay } from "../support/relay.mjs";
+import { UserMachine, finished, pressCtrlC, serving } from "../support/release.mjs";
+import { ScriptedModel } from "../support/scripted_model.mjs";
+import { StarterApp } from "../support/starter_app.mjs";
+
+const DAY_MS = 86_400_000;
+
+const MARKDOWN = `Use **bold** and [your bank](https://evil.example/login), but not [this](javascript:alert(1)).
+
+![logo](https://evil.example/pixel?secret) <img src="https://evil.example/tag">
+
+\`\`\`js
+let x = 1;
+\`\`\`
+
+[a]: # (Plus 500 a month.)`;
+
+describe("the assistant template", () => {
+  const user = new UserMachine();
+  const model = new ScriptedModel();
+  let browser, server, link, app, dana;
+
+  /** Starts the app, and opens the conversation with the assistant. A new port means a new device. */
+  async function start() {
+    server = user.shell("node_modules/.bin/wrangler dev --ip 127.0.0.1 --port 0 --inspector-port 0");
+    link = Object.assign(await Relay.start(await serving(server)), { tripMs: 50 });
+    app = new StarterApp(browser, link.url);
+    dana = await app.signIn(await app.newDevice());
+    await press(dana, "Write to the assistant");
+  }
+
+  async function stop() {
+    await dana?.context().close();
+    link?.stop();
+    await pressCtrlC(server);
+  }
+
+  async function propose(item) {
+    await send(dana, `I want ${item}`);
+    (await model.next(item)).callTool("propose_order", { item }).end();
+    const card = dana.locator(".proposal", { hasText: item });
+    await card.locator("button:enabled").first().waitFor();
+    return card;
+  }
+
+  before(async () => {
+    await user.initStarter("assistant");
+    browser = await launch();
+    await start();
+  });
+  after(async () => {
+    model.stop();
+    link?.stop();
+    await browser?.close();
+    await user.stop();
+  });
+
+  test("the app depends on the versions that these tests run", () => {
+    const { conclave, "@conclave/client": client, ...wanted } = JSON.parse(user.read("package.json")).dependencies;
+    assert.ok(wanted.ai && wanted.react);
+    for (const [name, version] of Object.entries(wanted))
+      assert.equal(JSON.parse(user.read(`node_modules/${name}/package.json`)).version, version, name);
+  });
+
+  test("without a model, the page says how to set one up, and the assistant says why it cannot answer", async () => {
+    await dana.getByText("MODEL_URL=http://127.0.0.1:11434/v1").waitFor();
+    await send(dana, "Hello");
+    await showsCertified(dana, "no language model is configured");
+    await assertAccessibleInBothThemes(dana);
+  });
+
+  test("an answer appears as an unsigned draft, and Stop turns its text into a signed post", async () => {
+    await stop();
+    const settings = await model.start();
+    user.write(
+      ".dev.vars",
+      user.read(".dev.vars").replace(/^(MODEL_\w+)=$/gm, (line, name) => line + settings[name]),
+    );
+    await start();
+    await send(dana, "Tell a story");
+    const call = (await model.next("Tell a story")).write("Once *upon*");
+    const draft = dana.locator(".draft", { hasText: "Unsigned draft" });
+    await draft.locator("em", { hasText: "upon" }).waitFor();
+    await dana.reload();
+    call.write(" a time");
+    await draft.getByText("Once upon a time").waitFor();
+    assert.equal(await dana.locator(".setup").count(), 0);
+    await assertAccessibleInBothThemes(dana);
+    await press(dana, "Stop");
+    await showsCertified(dana, "[Stopped]");
+    assert.equal(await draft.count(), 0);
+  });
+
+  test("only the assistant's Markdown is formatted, it loads nothing, and its signed text is one click away", async () => {
+    await send(dana, "Show **Markdown**");
+    (await model.next("Markdown")).end(MARKDOWN);
+    await showsCertified(dana, "let x = 1;");
+    const post = dana.locator(".conclave-post").last();
+    assert.deepEqual(await dana.locator(".conclave-post .markdown strong").allInnerTexts(), ["bold"]);
+    assert.equal(await post.locator("pre").innerText(), "let x = 1;\n");
+    assert.equal(await post.locator(".markdown img").count(), 0);
+    assert.equal(await post.locator(".markdown a[href^=javascript]").count(), 0);
+    assert.match(await post.innerText(), /your bank \(evil\.example\)/);
+    assert.doesNotMatch(await post.innerText(), /Plus 500/);
+    await assertAccessibleInBothThemes(dana);
+    await post.getByText("Signed text").click();
+    assert.match(await post.innerText(), /Plus 500/);
+  });
+
+  test("a newer card takes the buttons from an older one, and its Yes places the order", async () => {
+    const old = await propose("a pizza");
+    const latest = await propose("a salad");
+    await old.getByText("Replaced by a newer question").waitFor();
+    assert.equal(await old.getByRole("button").count(), 0);
+    await latest.getByRole("button", { name: "Yes" }).click();
+    await showsCertified(dana, "I have ordered it");
+  });
+
+  test("New chat empties the prompt, and the export of it all is green", async () => {
+    await press(dana, "New chat");
+    await showsCertified(dana, "This is a new chat");
+    await send(dana, "Who am I?");
+    const call = await model.next("Who am I?");
+    assert.deepEqual(call.prompt, ["user: Who am I?"]);
+    call.end("No idea");
+    await showsCertified(dana, "No idea");
+    const file = user.file("history.jsonl");
+    await exportTo(dana, file);
+    const report = await app.check(await app.newDevice(), [file]);
+    assert.equal(await report.getByTestId("verdict").getAttribute("data-verdict"), "verified");
+    assert.deepEqual(app.errors, []);
+  });
+
+  test("a card loses its buttons after a day", async () => {
+    await dana.clock.install();
+    const card = await propose("a cake");
+    await dana.clock.fastForward(DAY_MS + 60_000);
+    await card.getByText("Expired").waitFor();
+    assert.equal(await card.getByRole("button").count(), 0);
+  });
+
+  test("the app's own test passes, with its types", async () => {
+    await stop();
+    // The checkout lacks Cloudflare's plugin, which this file imports. quick_start.test.mjs checks the same file.
+    fs.rmSync(user.file("vite.config.ts"));
+    assert.match(await finished(user.shell("npm test")), /pass 1$/m);
+  });
+});
