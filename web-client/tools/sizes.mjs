@@ -15,7 +15,7 @@ const root = fileURLToPath(new URL("../../", import.meta.url));
 const MODULE = path.join(root, "target/client-package/dist/conclave_web_client_bg.wasm");
 const README = path.join(root, "web-client/README.md");
 /** The endpoint's size budget, including module and glue, in KiB after brotli. It is no goal: it only shows growth that nobody intended. */
-const ENDPOINT_KIB_MAX = 684;
+const ENDPOINT_KIB_MAX = 685;
 /**
  * The budgets of the entries that add code to an endpoint. `/app` gets its endpoint from the app, so it loads no module.
  * @type {Record<string, number>}

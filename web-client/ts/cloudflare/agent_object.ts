@@ -48,8 +48,10 @@ const ALARM_MS_MAX = 300_000;
 /** How often the alarm polls for due maintenance while the agent is open. */
 const POLL_MS = 10_000;
 
-/** How long one call of the operator waits for a running `onMessage`, and for `onErase`. Both fit into that call's timeout. */
+/** How long an erase request waits for the user's running `onMessage` before it asks the caller to repeat the request. */
 const ERASE_WAIT_MS = 5_000;
+
+/** The time limit of `onErase`. Without one, a call that hangs would keep the agent open forever. */
 const ON_ERASE_MS_MAX = 20_000;
 
 const noTimerHandler = () => invalidOptions("a timer needs the method `onTimer`");
@@ -179,11 +181,11 @@ export abstract class AgentObject<Env = unknown> extends DurableObject<Env> {
 
   /**
    * Deletes the app's own data about a user. `conclave operate erase-user` calls it after the agent has forgotten that
-   * user's direct conversations, and after any running `onMessage` for that user has ended. It takes no `concurrency`
-   * slot, so handlers for other users and timers can run at the same time.
+   * user's direct conversations, and after any running `onMessage` for that user has ended or timed out. It takes no
+   * `concurrency` slot, so timers and the handlers for other users can run at the same time.
    *
    * **It must be safe to repeat,** and can be called for a user that the app has never seen. If it throws or takes more
-   * than 20 seconds, the error goes to the Worker's log, and the command fails without reporting the user as erased.
+   * than 20 seconds, the command fails without reporting the user as erased.
    *
    * @example
    * ```ts

@@ -31,7 +31,7 @@ interface PartsProps {
   /** That of the post. */
   readonly hash: string;
   readonly parts: readonly ShownPart[];
-  /** The post, if the app has a `renderText`. It is left out otherwise, because it changes with every signature. */
+  /** The post, only if the app has a `renderText`. A row changes with every signature, which defeats the `memo` below. */
   readonly row: Row | undefined;
   readonly show: Presenter;
 }
