@@ -87,9 +87,23 @@ test("the model gets its settings, and the history since the last New chat", asy
   });
   assert.deepEqual((await exchange(ann, "two")).prompt, ["user: one", "assistant: first", "user: two"]);
   assert.match((await replyTo(ann, await say(ann, "New chat"))).text, /new chat/);
-  const long = "z".repeat(9_990);
   assert.deepEqual((await exchange(ann, "three")).prompt, ["user: three"]);
-  assert.deepEqual((await exchange(ann, long, (call) => call.end("long"))).prompt, [`user: ${long}`]);
+});
+
+test("a long answer is shortened in later prompts, and the oldest turns make room", async () => {
+  await using abe = await deviceOf("abe");
+  for (const text of ["one", "two", "three"]) await exchange(abe, text, (call) => call.end("z".repeat(12_000)));
+  const { prompt } = await exchange(abe, "shorter please");
+  const shortened = `assistant: ${"z".repeat(4_000)} […]`;
+  assert.deepEqual(prompt, ["user: two", shortened, "user: three", shortened, "user: shorter please"]);
+});
+
+test("an answer that the provider has cut off says so", async () => {
+  await using amy = await deviceOf("amy");
+  for (const reason of ["length", "content_filter"]) {
+    const { text } = await exchange(amy, reason, (call) => call.end("Half an", reason));
+    assert.equal(text, "Half an\n\n[This answer was cut off]");
+  }
 });
 
 test("a refused prompt gets an apology, and is left out of the next one", async () => {
@@ -115,7 +129,36 @@ test("a short outage is retried at once, and one that has lasted an hour gets an
   t.after(() => objects.call("assistant", "setLate", false));
   const second = await say(cem, "still there");
   for (let attempt = 0; attempt < 3; attempt++) (await model.next("still there")).fail(503);
-  assert.match((await replyTo(cem, second)).text, /could not reach the model/);
+  assert.match((await replyTo(cem, second)).text, /could not get an answer/);
+});
+
+test("a malformed answer gets an apology at once, and endless tool input is cut off", async () => {
+  await using cy = await deviceOf("cy");
+  const events = ["{oops", "[DONE]", JSON.stringify({ error: { message: "no", code: "tool_use_failed" } })];
+  for (const [index, event] of events.entries()) {
+    const { text } = await exchange(cy, `try ${index}`, (call) => call.write("Half").endWithEvent(event));
+    assert.match(text, /could not get an answer/);
+  }
+  const { text } = await exchange(cy, "order", (call) => call.callTool("propose_order", "x".repeat(20_000)));
+  assert.equal(text, "[This answer was cut off]");
+});
+
+test("a card's Yes does not wait behind an outage, and is refused at once if it crosses a newer card", async () => {
+  await using cal = await deviceOf("cal");
+  const tea = await exchange(cal, "some tea", proposing("tea"));
+  const question = await say(cal, "is it hot");
+  const yes = await say(cal, "Yes", tea);
+  await until("the agent to have the Yes", () => objects.call("assistant", "hasCertified", cal.address, yes.hash));
+  for (let attempt = 0; attempt < 3; attempt++) (await model.next("is it hot")).fail(503);
+  assert.match((await replyTo(cal, question)).text, /could not get an answer/);
+  assert.match((await replyTo(cal, yes)).text, /I have ordered/);
+
+  const cake = await exchange(cal, "some cake", proposing("cake"));
+  await say(cal, "rather a pie");
+  const crossing = await say(cal, "Yes", cake);
+  proposing("pie")(await model.next("rather a pie"));
+  assert.match((await replyTo(cal, crossing)).text, /not open/);
+  assert.doesNotMatch(objects.log, /not-found/);
 });
 
 test("only the user who asked can read the draft and stop it, and the text so far becomes the reply", async () => {
@@ -164,6 +207,7 @@ test("a card's Yes is never skipped, supersedes nothing, and is in no earlier me
   await objects.call("assistant", "release");
   const call = await model.next("how long");
   assert.deepEqual(call.prompt.slice(0, 2), ["user: a pizza please", 'assistant: {"item":"a pizza"}']);
+  assert.equal(call.prompt.at(-1), "user: how long");
   call.end("An hour");
   assert.equal((await replyTo(gus, question)).text, "An hour");
   assert.match((await replyTo(gus, yes)).text, /I have ordered/);
@@ -252,7 +296,8 @@ test("erasing a user waits for that user's running answer, and deletes only that
   }
   assert.equal(await erase(), false);
   proposing("a pen")(running);
-  assert.deepEqual([await erase(), await erase()], [true, true]);
+  await until("the erasure", erase);
+  assert.equal(await erase(), true);
   assert.deepEqual([await storedFor("order", lea), await storedFor("question", lea)], [[], []]);
   assert.equal((await storedFor("order", other)).length, 1);
 });

@@ -45,6 +45,10 @@ export class Assistant extends RealAssistant {
     return super.onMessage(message, context);
   }
 
+  hasCertified(address, hash) {
+    return this.use(async (endpoint) => (await endpoint.history(address, { last: 1 })).entries[0].hash === hash);
+  }
+
   stored(prefix) {
     return Array.from(this.ctx.storage.kv.list({ prefix }), ([, value]) => value);
   }

@@ -15,6 +15,7 @@ import { StarterApp } from "../support/starter_app.mjs";
 const DAY_MS = 86_400_000;
 
 const MARKDOWN = `Use **bold** and [your bank](https://evil.example/login), but not [this](javascript:alert(1)).
+Pay &#x202E;001 at <https://bank.example@evil.test/> or https://plain.example/path
 
 ![logo](https://evil.example/pixel?secret) <img src="https://evil.example/tag">
 
@@ -110,10 +111,21 @@ describe("the assistant template", () => {
     assert.equal(await post.locator(".markdown img").count(), 0);
     assert.equal(await post.locator(".markdown a[href^=javascript]").count(), 0);
     assert.match(await post.innerText(), /your bank \(evil\.example\)/);
+    assert.match(await post.innerText(), /⟨U\+202E⟩001 at \S+ \(evil\.test\) or https:\/\/plain\.example\/path\n/);
     assert.doesNotMatch(await post.innerText(), /Plus 500/);
     await assertAccessibleInBothThemes(dana);
     await post.getByText("Signed text").click();
     assert.match(await post.innerText(), /Plus 500/);
+  });
+
+  test("Markdown that would expand to a huge or deep tree is shown unformatted", async () => {
+    const table = `${"|a".repeat(400)}|\n${"|-".repeat(400)}|\n${"b\n".repeat(1_000)}`;
+    for (const [name, text] of Object.entries({ table, lists: `${"- ".repeat(15_000)}a` })) {
+      await send(dana, `Draw ${name}`);
+      (await model.next(name)).end(`Hostile ${name}\n\n${text}`);
+      await dana.locator(".conclave-post .unformatted", { hasText: `Hostile ${name}` }).waitFor();
+      await dana.getByRole("log").press("End");
+    }
   });
 
   test("a newer card takes the buttons from an older one, and its Yes places the order", async () => {

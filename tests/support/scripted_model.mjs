@@ -37,8 +37,13 @@ class Call {
   }
 
   /** Completes the answer. */
-  end(content = "") {
-    this.#send({ content }, "stop").#response.end("data: [DONE]\n\n");
+  end(content = "", reason = "stop") {
+    this.#send({ content }, reason).#response.end("data: [DONE]\n\n");
+  }
+
+  /** Streams an event as it is given, and ends the response. @param {string} data */
+  endWithEvent(data) {
+    this.#send({}).#response.end(`data: ${data}\n\n`);
   }
 
   /** Answers with an error, which the client may retry at once. @param {number} status */

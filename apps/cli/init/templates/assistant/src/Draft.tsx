@@ -1,6 +1,5 @@
 // Shows the assistant's answer while the model writes it. The text comes from the app's own route, and is not signed.
 
-import { markHidden } from "@conclave/client";
 import { useDeferredValue, useEffect, useState } from "react";
 import { Markdown } from "./Markdown.tsx";
 import { Action } from "./parts.tsx";
@@ -11,66 +10,76 @@ const POLL_MS = { first: 200, factor: 1.4, longest: 20_000 };
 /** After this many requests without a draft, which take about five seconds, the page says that the answer is late. */
 const POLLS_UNTIL_LATE = 8;
 
-type State =
-  | { phase: "waiting" | "late" }
-  /** A `written` draft stays until the signed post replaces it. */
-  | { phase: "writing" | "written"; text: string };
+/** A draft is `pending` before the model writes, and again until the signed post replaces it. It is `late` if that takes long. */
+type Phase = "pending" | "writing" | "late";
+
+interface Listener {
+  onPhase(phase: Phase): void;
+  onText(text: string): void;
+}
 
 /** `post` is the hash of the user's post that is being answered. */
 export function Draft({ post }: { post: string }) {
-  const [state, setState] = useState<State>({ phase: "waiting" });
+  const [phase, onPhase] = useState<Phase>("pending");
+  const [latestText, onText] = useState("");
   useEffect(() => {
     const unmounted = new AbortController();
-    follow(post, setState, unmounted.signal);
+    follow(post, { onPhase, onText }, unmounted.signal);
     return () => unmounted.abort();
   }, [post]);
-  const text = useDeferredValue("text" in state ? state.text : "");
+  const text = useDeferredValue(latestText);
 
   async function stop() {
     const response = await fetch(`/api/assistant/stop?post=${post}`, { method: "POST" });
     if (!response.ok) throw new Error("The answer could not be stopped. Try again.");
   }
 
-  if (state.phase === "late")
-    return <p>No answer yet. The assistant is busy or cannot reach its model, and will keep trying.</p>;
   return (
     // A screen reader announces the signed post, rather than each word of the draft.
     <div className="draft" aria-live="off">
-      <div className="draft-text">{text ? <Markdown text={markHidden(text)} /> : "Thinking…"}</div>
+      <div className="draft-text">{text ? <Markdown text={text} /> : "Thinking…"}</div>
       <div className="draft-status">
         Unsigned draft
-        {state.phase === "writing" && <Action run={stop}>Stop</Action>}
+        {phase === "writing" && <Action run={stop}>Stop</Action>}
       </div>
+      <p role="status">
+        {phase === "late" &&
+          "No answer yet. The assistant may be busy or unable to reach its model, and will keep trying."}
+      </p>
     </div>
   );
 }
 
 /** Reports the draft's state until `signal` aborts. A draft can start late, and can start again after a failure. */
-async function follow(post: string, onState: (state: State) => void, signal: AbortSignal) {
+async function follow(post: string, listener: Listener, signal: AbortSignal) {
   for (let polls = 0; !signal.aborted; polls++) {
     try {
       const response = await fetch(`/api/assistant/draft?post=${post}`, { signal });
       if (response.status === 200 && response.body) {
-        await read(response.body, onState);
+        await read(response.body, listener);
         polls = 0;
       }
     } catch (error) {
       // The signed answer does not depend on this request, so the next round simply tries again.
       if (!signal.aborted) console.warn("The draft could not be loaded", error);
     }
-    if (polls >= POLLS_UNTIL_LATE && !signal.aborted) onState({ phase: "late" });
+    if (polls >= POLLS_UNTIL_LATE && !signal.aborted) listener.onPhase("late");
     const waitMs = Math.min(POLL_MS.first * POLL_MS.factor ** polls, POLL_MS.longest);
     await new Promise((resolve) => setTimeout(resolve, waitMs));
   }
 }
 
-async function read(body: NonNullable<Response["body"]>, onState: (state: State) => void) {
+async function read(body: NonNullable<Response["body"]>, { onPhase, onText }: Listener) {
   const reader = body.pipeThrough(new TextDecoderStream()).getReader();
-  let text = "";
-  for (;;) {
-    onState({ phase: "writing", text });
-    const { done, value } = await reader.read();
-    if (done) return onState({ phase: "written", text });
-    text += value;
+  onPhase("writing");
+  try {
+    for (let text = ""; ; ) {
+      onText(text);
+      const { done, value } = await reader.read();
+      if (done) return;
+      text += value;
+    }
+  } finally {
+    onPhase("pending");
   }
 }

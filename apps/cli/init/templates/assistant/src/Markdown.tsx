@@ -1,38 +1,80 @@
-// Renders the assistant's Markdown. A model can be talked into writing anything, so its text must not load or run anything.
+// Renders the assistant's Markdown. A model can be talked into writing anything, so its text must not load or run
+// anything, and must not freeze the page. markdown-it parses it, and this file builds the elements, without any HTML.
 
-import { memo } from "react";
-import ReactMarkdown, { type Components } from "react-markdown";
-import remarkGfm from "remark-gfm";
+import { markHidden } from "@conclave/client";
+import MarkdownIt, { type Token } from "markdown-it";
+import { createElement, memo, type ReactNode } from "react";
 
-const PLUGINS = [remarkGfm];
+const parser = new MarkdownIt({ linkify: true });
 
-const COMPONENTS: Components = {
-  // The browser would fetch an image without a click, and its URL could carry the conversation to a stranger.
-  img: ({ alt }) => <span>[Image{alt && `: ${alt}`}]</span>,
-  a: ({ href = "", children }) => {
-    const host = /^https?:\/\//.test(href) && URL.canParse(href) ? new URL(href).host : undefined;
-    if (!host) return children;
-    return (
-      <>
-        <a href={href} target="_blank" rel="noopener noreferrer nofollow">
-          {children}
-        </a>
-        {/* A link's text can claim any destination. */}
-        {children !== href && ` (${host})`}
-      </>
-    );
-  },
-  // A keyboard user must be able to scroll wide code.
-  pre: ({ children }) => <pre tabIndex={0}>{children}</pre>,
-};
+/** A few kilobytes of Markdown can expand to a huge table or a very deep tree. Such a text is shown unformatted. */
+const TOKENS_MAX = 20_000;
+const DEPTH_MAX = 40;
 
-/** HTML in the text is shown as text. */
 export const Markdown = memo(function Markdown({ text }: { text: string }) {
-  return (
-    <div className="markdown">
-      <ReactMarkdown remarkPlugins={PLUGINS} components={COMPONENTS}>
-        {text}
-      </ReactMarkdown>
-    </div>
-  );
+  const tokens = parser.parse(text, {}).flatMap((token) => (token.type === "inline" ? (token.children ?? []) : token));
+  const nodes = tokens.length <= TOKENS_MAX ? toNodes(tokens) : undefined;
+  return <div className="markdown">{nodes ?? <p className="unformatted">{markHidden(text)}</p>}</div>;
 });
+
+/** Turns the flat list of opening, closing and leaf tokens into a tree. Returns `undefined` if the tree is too deep. */
+function toNodes(tokens: Token[]) {
+  const parents: { opening: Token; siblings: ReactNode[] }[] = [];
+  let nodes: ReactNode[] = [];
+  for (const token of tokens.filter(({ hidden }) => !hidden)) {
+    if (token.nesting === 0) {
+      nodes.push(leaf(token, nodes.length));
+    } else if (token.nesting === 1) {
+      if (parents.push({ opening: token, siblings: nodes }) > DEPTH_MAX) return undefined;
+      nodes = [];
+    } else {
+      const { opening, siblings } = parents.pop()!;
+      siblings.push(container(opening, nodes, siblings.length));
+      nodes = siblings;
+    }
+  }
+  return nodes;
+}
+
+function leaf({ type, content }: Token, key: number): ReactNode {
+  // A character reference such as `&#x202E;` becomes a hidden character only now.
+  const text = markHidden(content);
+  switch (type) {
+    case "softbreak":
+    case "hardbreak":
+      return <br key={key} />;
+    case "hr":
+      return <hr key={key} />;
+    case "code_inline":
+      return <code key={key}>{text}</code>;
+    case "code_block":
+    case "fence":
+      return (
+        <pre key={key} tabIndex={0}>
+          <code>{text}</code>
+        </pre>
+      );
+    // The browser would fetch an image without a click, and its URL could carry the conversation to a stranger.
+    case "image":
+      return `[Image: ${text}]`;
+    default:
+      return text;
+  }
+}
+
+function container(opening: Token, children: ReactNode[], key: number): ReactNode {
+  if (opening.tag !== "a") return createElement(opening.tag, { key, start: opening.attrGet("start") }, children);
+  const href = String(opening.attrGet("href"));
+  if (!/^https?:\/\//.test(href) || !URL.canParse(href)) return <span key={key}>{children}</span>;
+  // A link's text can claim any destination, so the real host follows it unless the text already starts with that host.
+  const { host, origin } = new URL(href);
+  const showsHost = children.length === 1 && `${children[0]}/`.startsWith(`${origin}/`);
+  return (
+    <span key={key}>
+      <a href={href} target="_blank" rel="noopener noreferrer nofollow" dir="auto">
+        {children}
+      </a>
+      {!showsHost && <bdi>{` (${host})`}</bdi>}
+    </span>
+  );
+}

@@ -3,12 +3,11 @@
 import type { Endpoint, Message, UserAddress } from "@conclave/client";
 import type { MessageContext, Reply } from "@conclave/client/app";
 import { AgentObject } from "@conclave/client/cloudflare";
-import type { LanguageModel } from "ai";
 import { Draft } from "./draft.ts";
-import { configuredModel, generate, isRejection, mayRefusePictures } from "./model.ts";
+import { configuredModel, generate, isRejection, isTemporary, mayRefusePictures, type Model } from "./model.ts";
 import { Orders, readChoice } from "./orders.ts";
 import { isPicture, PictureLoader, type Pictures } from "./pictures.ts";
-import { filesOf, isNewChat, isSuperseded, readTurns, REJECTED, toMessages } from "./prompt.ts";
+import { hasLaterChoice, isNewChat, isSuperseded, readTurns, REJECTED, toMessages } from "./prompt.ts";
 
 /** Below the five minutes after which `onMessage` fails, so that a slow model's text is not lost. */
 const ANSWER_MS_MAX = 240_000;
@@ -59,7 +58,7 @@ export class Assistant extends AgentObject<Env> {
     return draft?.user === user ? draft : undefined;
   }
 
-  async #answer(endpoint: Endpoint, model: LanguageModel, message: Message, { from, signal }: MessageContext) {
+  async #answer(endpoint: Endpoint, model: Model, message: Message, { from, signal }: MessageContext) {
     const draft = new Draft(from);
     this.#drafts.set(message.hash, draft);
     const cutOff = () => draft.end("cut-off");
@@ -81,26 +80,32 @@ export class Assistant extends AgentObject<Env> {
   }
 
   /** Lets the model write the draft, with the attached pictures if it accepts them. Resolves with the item that it proposes. */
-  async #write(endpoint: Endpoint, model: LanguageModel, message: Message, draft: Draft) {
+  async #write(endpoint: Endpoint, model: Model, message: Message, draft: Draft) {
     const turns = await readTurns(endpoint, message);
     const ask = async (pictures: Pictures, maxRetries?: number) => {
       const item = await generate(model, toMessages(turns, pictures), draft, maxRetries);
-      const isLeftOut = filesOf(turns.slice(-1)).some((file) => isPicture(file) && !pictures.has(file.digest));
+      const isLeftOut = turns.at(-1)?.files.some((file) => isPicture(file) && !pictures.has(file));
       if (isLeftOut) draft.append("\n\n[The model could not see an attached picture.]");
       return item;
     };
-    return this.#pictures.load(endpoint, filesOf(turns), draft.signal, (pictures) => {
+    const files = turns.flatMap((turn) => turn.files);
+    return this.#pictures.load(endpoint, files, draft.signal, (pictures) => {
       if (pictures.size === 0) return ask(pictures);
-      return ask(pictures, 0).catch((error) => (mayRefusePictures(error) ? ask(new Map()) : Promise.reject(error)));
+      return ask(pictures, 0).catch((error) => {
+        if (!mayRefusePictures(error)) throw error;
+        console.warn(`Asking the model again without pictures, because it answered: ${error.message}`);
+        return ask(new Map());
+      });
     });
   }
 
-  /** Throws `error` again if it may be temporary. Otherwise, the user's later messages would wait behind this one forever. */
-  async #apologiseOrRetry(endpoint: Endpoint, { address, hash }: Message, error: unknown) {
-    const [receivedAt = 0] = await endpoint.receivedAt(address, [hash]);
-    if (!isRejection(error) && Date.now() < receivedAt + OUTAGE_MS_MAX) throw error;
+  /** Rethrows a temporary error, so that the message is retried. The user's later posts wait meanwhile, so this is bounded. */
+  async #apologiseOrRetry(endpoint: Endpoint, message: Message, error: unknown) {
+    const [receivedAt = 0] = await endpoint.receivedAt(message.address, [message.hash]);
+    const canWait = Date.now() < receivedAt + OUTAGE_MS_MAX && !(await hasLaterChoice(endpoint, message));
+    if (isTemporary(error) && canWait) throw error;
     this.onError(error);
-    return isRejection(error) ? REJECTED : "Sorry, I could not reach the model. Please try again later.";
+    return isRejection(error) ? REJECTED : "Sorry, I could not get an answer from the model. Please try again later.";
   }
 }
 
@@ -115,6 +120,6 @@ async function endWhenSuperseded(endpoint: Endpoint, message: Message, draft: Dr
 function replyOf({ text, ending }: Draft): Reply {
   if (ending === "superseded") return undefined;
   if (ending === "stopped") return `${text}\n\n[Stopped]`.trim();
-  if (ending === "cut-off") return `${text}\n\n[Cut off, because the model took too long]`.trim();
+  if (ending === "cut-off") return `${text}\n\n[This answer was cut off]`.trim();
   return text.trim() || "Sorry, the model gave no usable answer. Please try again.";
 }

@@ -3,7 +3,7 @@
 /** A post holds at most 32 KiB, so there is no point in paying for more text than this. */
 const LENGTH_MAX = 32_768;
 
-/** Why a draft has ended: it is complete, the user pressed Stop or wrote again, or it hit a limit of time or length. */
+/** Why a draft has ended: it is complete, the user pressed Stop or wrote again, or it was cut off by a limit or a filter. */
 type Ending = "complete" | "stopped" | "superseded" | "cut-off";
 
 export class Draft {

@@ -2,7 +2,16 @@
 
 import { createOpenAICompatible } from "@ai-sdk/openai-compatible";
 import { markHidden } from "@conclave/client";
-import { APICallError, type LanguageModel, type ModelMessage, RetryError, streamText, tool } from "ai";
+import {
+  AISDKError,
+  APICallError,
+  type LanguageModelMiddleware,
+  type ModelMessage,
+  RetryError,
+  streamText,
+  tool,
+  wrapLanguageModel,
+} from "ai";
 import { z } from "zod";
 import type { Draft } from "./draft.ts";
 
@@ -10,7 +19,7 @@ const INSTRUCTIONS = `You are a helpful assistant in a chat app. Answer briefly.
 If the user wants to order something, call propose_order. The app then asks the user to confirm with a button.
 You cannot place orders yourself, so never say that you have.`;
 
-/** One line without hidden characters, so that the card shows exactly what the user signs. */
+/** One line without hidden characters. If an item is disguised in another way, the chat shows a warning instead of the card. */
 const isPlainLine = (text: string) => !/[\r\n]/.test(text) && markHidden(text) === text;
 
 /** No tool has an `execute` function, so a call is only a suggestion, which worker/assistant.ts turns into a card. */
@@ -21,16 +30,21 @@ const TOOLS = {
   }),
 };
 
+export type Model = ReturnType<typeof wrapLanguageModel>;
+
+/** The most characters that the tool calls of one answer can have. */
+const TOOL_INPUT_MAX = 10_000;
+
 /** Returns `undefined` unless MODEL_URL is a URL and MODEL_NAME is set. */
-export function configuredModel({ MODEL_URL, MODEL_NAME, MODEL_API_KEY }: Env): LanguageModel | undefined {
+export function configuredModel({ MODEL_URL, MODEL_NAME, MODEL_API_KEY }: Env): Model | undefined {
   if (!MODEL_URL || !/^https?:\/\//.test(MODEL_URL) || !MODEL_NAME) return undefined;
   return createOpenAICompatible({ name: "model", baseURL: MODEL_URL, apiKey: MODEL_API_KEY })(MODEL_NAME);
 }
 
 /** Streams the model's text into `draft`. Resolves with the item that the model proposes to order, if there is one. */
-export async function generate(model: LanguageModel, messages: ModelMessage[], draft: Draft, maxRetries = 2) {
+export async function generate(model: Model, messages: ModelMessage[], draft: Draft, maxRetries = 2) {
   const { stream } = streamText({
-    model,
+    model: wrapLanguageModel({ model, middleware: streamInto(draft) }),
     instructions: INSTRUCTIONS,
     messages,
     tools: TOOLS,
@@ -42,11 +56,41 @@ export async function generate(model: LanguageModel, messages: ModelMessage[], d
   let item: string | undefined;
   for await (const part of stream) {
     if (part.type === "error") throw RetryError.isInstance(part.error) ? part.error.lastError : part.error;
-    if (part.type === "text-delta") draft.append(part.text);
     // The SDK marks a call as `dynamic` if it names an unknown tool or does not match the schema.
     if (part.type === "tool-call" && !part.dynamic) item ??= part.input.item;
+    if (part.type === "finish" && ["length", "content-filter"].includes(part.finishReason)) draft.end("cut-off");
   }
   return item;
+}
+
+/**
+ * Passes the text to `draft`, and keeps all deltas away from `streamText`. That function holds on to about 1 KB for each
+ * until the answer ends, so a few dozen long answers would exceed the 128 MB of a Durable Object.
+ */
+function streamInto(draft: Draft): LanguageModelMiddleware {
+  return {
+    async wrapStream({ doStream }) {
+      const { stream, ...rest } = await doStream();
+      let toolInputLength = 0;
+      const others = stream.pipeThrough(
+        new TransformStream({
+          transform(part, output) {
+            if (part.type === "text-delta") draft.append(part.delta);
+            else if (part.type === "tool-input-delta") toolInputLength += part.delta.length;
+            else if (part.type !== "reasoning-delta") output.enqueue(part);
+            if (toolInputLength > TOOL_INPUT_MAX) draft.end("cut-off");
+          },
+        }),
+      );
+      return { ...rest, stream: others };
+    },
+  };
+}
+
+/** Whether the same request may succeed later: the provider is overloaded or unreachable, or the connection broke. */
+export function isTemporary(error: unknown): boolean {
+  if (APICallError.isInstance(error)) return error.isRetryable || error.statusCode === 200;
+  return !AISDKError.isInstance(error) || Object(error).isRetryable === true;
 }
 
 /** Whether the provider refuses this request for good, for example because of its content, its length or a wrong key. */

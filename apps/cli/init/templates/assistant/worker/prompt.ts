@@ -1,20 +1,33 @@
 // Turns a conversation's recent posts into the messages that the model reads. Start at `readTurns`.
 
-import { contentText, type Endpoint, type Message, type Post, readContent, readFiles } from "@conclave/client";
+import {
+  contentText,
+  type Endpoint,
+  type FilePart,
+  type Message,
+  type Post,
+  readContent,
+  readFiles,
+} from "@conclave/client";
 import type { ModelMessage, UserContent } from "ai";
 import { proposedItem, readChoice } from "./orders.ts";
 import type { Pictures } from "./pictures.ts";
 
-/** The model reads at most this many posts and characters. 10,000 characters of English fit a context of 4,096 tokens. */
-const HISTORY_MAX = { posts: 30, characters: 10_000 };
+/**
+ * How much history the model reads, in addition to the message that it answers. 10,000 characters of English fit into a
+ * context of 4,096 tokens. A long post is shortened, so that it does not push all others out.
+ */
+const HISTORY_MAX = { posts: 30, characters: 10_000, charactersPerPost: 4_000 };
 
 /** The reply to a prompt that the provider has refused. */
 export const REJECTED = 'Sorry, the model did not accept that request. Please rephrase it, or press "New chat".';
 
-/** The posts that the agent has answered together, and that answer. The last turn has no answer yet. */
+/** The posts that the agent has answered together, and its reply. The last turn has no reply yet. */
 export interface Turn {
-  posts: Post[];
-  reply?: Pick<Post, "content">;
+  text: string;
+  files: FilePart[];
+  /** `item` is set if the reply is a proposal. */
+  reply?: { text: string; item: string | undefined };
 }
 
 /** Whether this is the post that the page's "New chat" button sends. */
@@ -34,6 +47,12 @@ export async function isSuperseded(endpoint: Endpoint, message: Message): Promis
   return after.some((post) => post.author === message.author && !readChoice(post));
 }
 
+/** Whether a card's Yes or No from the same author is waiting behind `message`. */
+export async function hasLaterChoice(endpoint: Endpoint, message: Message): Promise<boolean> {
+  const { after } = await readAround(endpoint, message);
+  return after.some((post) => post.author === message.author && readChoice(post));
+}
+
 /**
  * Returns the conversation up to `message`. The model must not read later posts, because the reply's signed context says
  * that the agent had seen only this far.
@@ -42,61 +61,65 @@ export async function readTurns(endpoint: Endpoint, message: Message): Promise<T
   const { before } = await readAround(endpoint, message);
   const turns: Turn[] = [];
   let posts: Post[] = [];
-  for (const post of relevant(before, message)) {
+  for (const post of before.slice(before.findLastIndex(isNewChat) + 1)) {
     if (post.author === endpoint.address) continue;
     posts.push(post);
     // Unlike the history, this also finds a reply that is not certified yet.
-    const reply = await endpoint.findSent(message.address, post.hash);
-    if (!reply) continue;
+    const sent = await endpoint.findSent(message.address, post.hash);
+    if (!sent) continue;
+    const reply = { text: shorten(readContent(sent.content).text), item: proposedItem(sent) };
     // A refused post would get every later prompt refused too.
-    if (contentText(reply.content) !== REJECTED) turns.push({ posts, reply });
+    if (reply.text !== REJECTED) turns.push({ ...turnOf(posts, message), reply });
     posts = [];
   }
-  return [...turns, { posts: [...posts, message] }];
+  return [...newestThatFit(turns), turnOf([...posts, message], message)];
 }
 
-/** Returns the posts since the last "New chat", without the oldest ones if they are too long. */
-function relevant(before: readonly Post[], message: Message): Post[] {
-  let characters = contentText(message.content).length;
-  const lastIgnored = before.findLastIndex((post) => {
-    characters += contentText(post.content).length;
-    return isNewChat(post) || characters > HISTORY_MAX.characters;
+function turnOf(posts: Post[], message: Message): Turn {
+  // `contentText` marks hidden characters, and describes each file in a sentence.
+  const texts = posts.map((post) =>
+    post === message ? contentText(post.content) : shorten(contentText(post.content)),
+  );
+  return { text: texts.join("\n\n"), files: posts.flatMap(({ content }) => readFiles(content)) };
+}
+
+function shorten(text: string): string {
+  const { charactersPerPost } = HISTORY_MAX;
+  return text.length > charactersPerPost ? `${text.slice(0, charactersPerPost).toWellFormed()} […]` : text;
+}
+
+function newestThatFit(turns: Turn[]): Turn[] {
+  let characters = 0;
+  const lastLeftOut = turns.findLastIndex(({ text, reply }) => {
+    characters += text.length + (reply?.text.length ?? 0);
+    return characters > HISTORY_MAX.characters;
   });
-  return before.slice(lastIgnored + 1);
+  return turns.slice(lastLeftOut + 1);
 }
-
-export const filesOf = (turns: Turn[]) =>
-  turns.flatMap(({ posts }) => posts.flatMap((post) => readFiles(post.content)));
 
 /** Returns messages whose roles alternate, which some models require. */
 export function toMessages(turns: Turn[], pictures: Pictures): ModelMessage[] {
-  return turns.flatMap(({ posts, reply }, index): ModelMessage[] => [
-    { role: "user", content: userContent(posts, pictures) },
-    ...(reply ? replyMessages(reply, index) : []),
-  ]);
+  return turns.flatMap((turn, index) => [userMessage(turn, pictures), ...replyMessages(turn, index)]);
 }
 
-function userContent(posts: Post[], pictures: Pictures): UserContent {
-  // `contentText` marks hidden characters, and describes each file in a sentence.
-  const text = posts.map(({ content }) => contentText(content)).join("\n\n");
-  const files = new Map(filesOf([{ posts }]).map((file) => [file.digest, file]));
-  const images = [...files.values()].flatMap(({ digest, type }) => {
-    const data = pictures.get(digest);
-    return data ? [{ type: "file" as const, data, mediaType: type }] : [];
+function userMessage({ text, files }: Turn, pictures: Pictures): ModelMessage {
+  const images = files.flatMap((file) => {
+    const data = pictures.get(file);
+    return data ? [{ type: "file" as const, data, mediaType: file.type }] : [];
   });
-  const note = images.length < files.size ? "\n(You cannot open the files that are not included here.)" : "";
-  return [{ type: "text", text: text + note }, ...images];
+  const note = images.length < files.length ? "\n(You cannot open the files that are not included here.)" : "";
+  return { role: "user", content: [{ type: "text", text: text + note }, ...images] };
 }
 
 /** A proposal is shown to the model as the tool call that caused it. If it were text, the model would imitate that text. */
-function replyMessages(reply: Pick<Post, "content">, index: number): ModelMessage[] {
-  const text: ModelMessage = { role: "assistant", content: readContent(reply.content).text };
-  const item = proposedItem(reply);
-  if (item === undefined) return [text];
+function replyMessages({ reply }: Turn, index: number): ModelMessage[] {
+  if (!reply) return [];
+  const text: ModelMessage = { role: "assistant", content: reply.text };
+  if (reply.item === undefined) return [text];
   const call = { toolName: "propose_order", toolCallId: `call${String(index).padStart(5, "0")}` };
   const output = { type: "text" as const, value: "The app has asked the user to confirm." };
   return [
-    { role: "assistant", content: [{ type: "tool-call", ...call, input: { item } }] },
+    { role: "assistant", content: [{ type: "tool-call", ...call, input: { item: reply.item } }] },
     { role: "tool", content: [{ type: "tool-result", ...call, output }] },
     text,
   ];

@@ -71,10 +71,11 @@ export class Orders {
     if (device !== "ok" || !question || question.expiresAt < Date.now()) return NOT_OPEN;
     // A reply of `onMessage` is stored under the hash of the post that it answers.
     const sent = await endpoint.findSent(address, question.request);
-    const proposal = sent && (await endpoint.proof(address, sent.postId, { author: endpoint.address }));
+    if (!sent?.isCertified) return NOT_OPEN;
+    const proposal = await endpoint.proof(address, sent.postId, { author: endpoint.address });
     // The item comes from the signed post, because a handler that runs again after a crash can reply differently.
-    const item = proposal && proposedItem(proposal);
-    if (proposal?.hash !== replyTo || item === undefined) return NOT_OPEN;
+    const item = proposedItem(proposal);
+    if (proposal.hash !== replyTo || item === undefined) return NOT_OPEN;
     if (!isYes) {
       this.#kv.delete(questionKey);
       return "I will not order it.";
