@@ -246,7 +246,8 @@ describe("an agent in a Durable Object", { concurrency: true, timeout: 12 * SOON
     await asleep("clumsy");
     const { handled, errors } = await objects.call("clumsy", "log");
     assert.deepEqual([handled, errors.length], [sent, 2]);
-    assert.deepEqual(await texts(heidi, "clumsy"), [...sent, "re: next"]);
+    const replies = (await texts(heidi, "clumsy")).filter((text) => !sent.includes(text));
+    assert.deepEqual(replies, ["Sorry, my reply could not be sent.", "re: next"]);
   });
 
   test("finds the post of another object at its daily sweep if the webhook was lost", async () => {

@@ -169,6 +169,7 @@ test("a webhook's answer is read in its own character set, and never guessed", a
   await machine.startCommand("hook", args, WEBHOOK).line(/ready/);
   const reader = await machine.member("reader");
   for (const type of ["text/plain", "text/plain; charset=ISO-8859-1"]) await reader.run(send, ["agent:hook", type]);
+  assert.equal(await reader.run(take), APOLOGY);
   assert.equal(await reader.run(take), "café");
 });
 

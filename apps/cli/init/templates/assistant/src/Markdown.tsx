@@ -36,6 +36,7 @@ function toNodes(tokens: Token[]) {
   return nodes;
 }
 
+// oxlint-disable-next-line conclave/no-raw-content -- This is the content of a token, and not of a post.
 function leaf({ type, content }: Token, key: number): ReactNode {
   // A character reference such as `&#x202E;` becomes a hidden character only now.
   const text = markHidden(content);

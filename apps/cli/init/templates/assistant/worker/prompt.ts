@@ -9,7 +9,7 @@ import {
   readContent,
   readFiles,
 } from "@conclave/client";
-import type { ModelMessage, UserContent } from "ai";
+import type { ModelMessage } from "ai";
 import { proposedItem, readChoice } from "./orders.ts";
 import type { Pictures } from "./pictures.ts";
 
