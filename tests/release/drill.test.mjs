@@ -22,9 +22,9 @@ const OFFER = "Here is my offer";
 const QUOTE = { name: "quote.txt", mimeType: "text/plain", buffer: Buffer.from("3 chairs for 240 euros") };
 const STATE = ".wrangler/state";
 
-/** The guides' code blocks, by the name in their fence, as in `sh backup`. */
+/** The guides' commands and diffs, by the name in their fence, as in `sh backup`. */
 const blocks = Object.fromEntries(
-  [...(read("docs/backup.md") + read("docs/operations.md")).matchAll(/^```\w+ (\S+)\n([^]*?)^```$/gm)].map(
+  [...(read("docs/backup.md") + read("docs/operations.md")).matchAll(/^```(?:sh|diff) (\S+)\n([^]*?)^```$/gm)].map(
     ([, name, text]) => [name, text],
   ),
 );
