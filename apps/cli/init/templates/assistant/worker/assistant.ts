@@ -7,7 +7,7 @@ import { Draft } from "./draft.ts";
 import { configuredModel, generate, isRejection, isTemporary, mayRefusePictures, type Model } from "./model.ts";
 import { Orders, readChoice } from "./orders.ts";
 import { isPicture, PictureLoader, type Pictures } from "./pictures.ts";
-import { hasLaterChoice, isNewChat, isSuperseded, readTurns, REJECTED, toMessages } from "./prompt.ts";
+import { isNewChat, readAround, readTurns, REJECTED, supersedes, toMessages, type Turn } from "./prompt.ts";
 
 /** Below the five minutes after which `onMessage` fails, so that a slow model's text is not lost. */
 const ANSWER_MS_MAX = 240_000;
@@ -66,8 +66,9 @@ export class Assistant extends AgentObject<Env> {
     signal.addEventListener("abort", cutOff);
     endWhenSuperseded(endpoint, message, draft).catch((error) => this.onError(error));
     try {
-      if (await isSuperseded(endpoint, message)) return undefined;
-      const item = await this.#write(endpoint, model, message, draft);
+      const { before, later } = await readAround(endpoint, message);
+      if (later.some(supersedes)) return undefined;
+      const item = await this.#write(endpoint, model, await readTurns(endpoint, before, message), draft);
       // A proposal is posted without the model's text, so the user's "Yes" covers only what the card shows.
       return item !== undefined && !draft.ending ? this.#orders.propose(from, item, message) : replyOf(draft);
     } catch (error) {
@@ -80,8 +81,7 @@ export class Assistant extends AgentObject<Env> {
   }
 
   /** Lets the model write the draft, with the attached pictures if it accepts them. Resolves with the item that it proposes. */
-  async #write(endpoint: Endpoint, model: Model, message: Message, draft: Draft) {
-    const turns = await readTurns(endpoint, message);
+  async #write(endpoint: Endpoint, model: Model, turns: Turn[], draft: Draft) {
     const ask = async (pictures: Pictures, maxRetries?: number) => {
       const item = await generate(model, toMessages(turns, pictures), draft, maxRetries);
       const isLeftOut = turns.at(-1)?.files.some((file) => isPicture(file) && !pictures.has(file));
@@ -102,7 +102,8 @@ export class Assistant extends AgentObject<Env> {
   /** Rethrows a temporary error, so that the message is retried. The user's later posts wait meanwhile, so this is bounded. */
   async #apologiseOrRetry(endpoint: Endpoint, message: Message, error: unknown) {
     const [receivedAt = 0] = await endpoint.receivedAt(message.address, [message.hash]);
-    const canWait = Date.now() < receivedAt + OUTAGE_MS_MAX && !(await hasLaterChoice(endpoint, message));
+    const { later } = await readAround(endpoint, message);
+    const canWait = Date.now() < receivedAt + OUTAGE_MS_MAX && !later.some(readChoice);
     if (isTemporary(error) && canWait) throw error;
     this.onError(error);
     return isRejection(error) ? REJECTED : "Sorry, I could not get an answer from the model. Please try again later.";
@@ -113,7 +114,9 @@ export class Assistant extends AgentObject<Env> {
 async function endWhenSuperseded(endpoint: Endpoint, message: Message, draft: Draft) {
   for await (const event of endpoint.events({ signal: draft.signal })) {
     const isFromAuthor = event.kind === "post" && event.stage === "certified" && event.author === message.author;
-    if (isFromAuthor && (await isSuperseded(endpoint, message))) draft.end("superseded");
+    if (!isFromAuthor) continue;
+    const { later } = await readAround(endpoint, message);
+    if (later.some(supersedes)) draft.end("superseded");
   }
 }
 

@@ -33,32 +33,23 @@ export interface Turn {
 /** Whether this is the post that the page's "New chat" button sends. */
 export const isNewChat = ({ content }: Post) => contentText(content) === "New chat";
 
-/** Splits the most recent posts into those before `message` and those after it. */
-async function readAround(endpoint: Endpoint, message: Message) {
+/** Reads the most recent posts: all those `before` the message, and those that its author has written `later`. */
+export async function readAround(endpoint: Endpoint, message: Message): Promise<{ before: Post[]; later: Post[] }> {
   const { entries } = await endpoint.history(message.address, { last: HISTORY_MAX.posts });
   const index = entries.findIndex(({ hash }) => hash === message.hash);
   // The index is -1 if the message is older than all of them.
-  return { before: entries.slice(0, Math.max(index, 0)), after: entries.slice(index + 1) };
+  const later = entries.slice(index + 1).filter(({ author }) => author === message.author);
+  return { before: entries.slice(0, Math.max(index, 0)), later };
 }
 
-/** Whether the author has written again, so that the answer to the later post will cover both. A card's Yes or No does not count. */
-export async function isSuperseded(endpoint: Endpoint, message: Message): Promise<boolean> {
-  const { after } = await readAround(endpoint, message);
-  return after.some((post) => post.author === message.author && !readChoice(post));
-}
-
-/** Whether a card's Yes or No from the same author is waiting behind `message`. */
-export async function hasLaterChoice(endpoint: Endpoint, message: Message): Promise<boolean> {
-  const { after } = await readAround(endpoint, message);
-  return after.some((post) => post.author === message.author && readChoice(post));
-}
+/** Whether the answer to this later post will cover its author's earlier ones too. A card's Yes or No does not. */
+export const supersedes = (later: Post) => !readChoice(later);
 
 /**
  * Returns the conversation up to `message`. The model must not read later posts, because the reply's signed context says
  * that the agent had seen only this far.
  */
-export async function readTurns(endpoint: Endpoint, message: Message): Promise<Turn[]> {
-  const { before } = await readAround(endpoint, message);
+export async function readTurns(endpoint: Endpoint, before: Post[], message: Message): Promise<Turn[]> {
   const turns: Turn[] = [];
   let posts: Post[] = [];
   for (const post of before.slice(before.findLastIndex(isNewChat) + 1)) {
