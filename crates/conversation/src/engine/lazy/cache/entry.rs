@@ -195,7 +195,7 @@ impl CacheEntry {
 
     /// Whether its last loads ended in resets, and this one may still do so.
     pub(super) fn is_suspect(&self) -> bool {
-        self.due.tries > super::TRUSTED_TRIES_MAX
+        super::quarantine::is_suspect(self.due.tries)
     }
 
     /// Whether it counts against the capacity. A pinned entry does not, or posts to absent members could block all slots.

@@ -7,21 +7,23 @@
 //! - **On schedule,** when it is due. A periodic *tick* gives the free slots to due conversations, and the next tick loads
 //!   them.
 //!
-//! A conversation that crashes the process, for example by using too much memory, causes a *reset*, and must not cause a
-//! crash loop. So each scheduled load is first counted in the store as a *try*. After too many tries, or if its rows are
-//! corrupt, the conversation is *quarantined*: it is not scheduled for a day.
-//!
-//! The [`Source`] shows only committed rows. So a conversation is evicted only at the end of a batch that is committed at
-//! once, and the summaries that the batch changes are read from memory until then.
+//! The [`Source`] shows only committed rows, so a conversation is evicted only at the end of a batch that is committed
+//! immediately.
 //!
 //! | file | purpose |
 //! | - | - |
 //! | `entry` | decides when one conversation is evicted, and when it is due again |
+//! | `summary_store` | reads and writes the summaries of conversations that are not loaded |
+//! | `scheduler` | decides when the next tick runs, and tracks what it loads |
 //! | `due_queue` | decides which due conversations get the free slots |
-//! | `weight` | decides how many slots a conversation takes, and which ones have too many notices to stay |
+//! | `quarantine` | keeps a conversation that crashes the process from causing a crash loop |
+//! | `weight` | decides how many slots a conversation takes, and which have too many notices to stay |
 
 mod due_queue;
 mod entry;
+mod quarantine;
+mod scheduler;
+mod summary_store;
 mod weight;
 
 use std::iter::repeat_n;
@@ -29,61 +31,36 @@ use std::iter::repeat_n;
 use litemap::LiteMap;
 
 use self::due_queue::DueQueue;
-use crate::engine::io::timing::{CONTENDED_TICK_MS, DAY_MS, TICK_MS};
-use crate::engine::io::{CacheEvent, Effect, OpenError, StepBuilder, TimerId};
+use self::quarantine::{SuspectGate, Verdict};
+use self::scheduler::Scheduler;
+use self::summary_store::SummaryStore;
+use crate::engine::io::timing::{CONTENDED_TICK_MS, TICK_MS};
+use crate::engine::io::{CacheEvent, Effect, OpenError, StepBuilder};
 use crate::store::rows::{Due, Index, IndexRow, Party, SummaryRow};
-use crate::store::transition::KeepSummary;
-use crate::store::{Key, Read, Source, Table};
+use crate::store::{Key, Source};
 use crate::values::ConversationId;
 
 pub(crate) use self::entry::{CacheEntry, ConversationFacts, Pressure};
 
-/// Conversations with more tries than this are loaded one at a time, to learn which of them causes the resets.
-const TRUSTED_TRIES_MAX: u32 = 2;
-
-/// A conversation is quarantined after this many tries.
-const TRIES_MAX: u32 = 5;
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Phase {
-    /// Between two ticks. Has the time of the next one, if its timer is set.
-    Waiting(Option<u64>),
-    /// A tick has begun, and ends with the batch.
-    Ticking,
-    /// The engine is about to close, and takes no more work.
-    Closing,
-}
-
 /// An entry for each loaded conversation, and access to the stored summaries of all others.
 pub(crate) struct ConversationCache {
-    source: Box<dyn Source>,
-    /// The capacity.
+    /// The capacity of the cache. A large conversation takes several slots.
     slots: usize,
     entries: LiteMap<ConversationId, CacheEntry>,
-    /// The summaries that this batch has changed, of conversations that are not loaded.
-    changed: LiteMap<ConversationId, Option<SummaryRow>>,
-    /// The conversations that the next tick loads. Their try is stored first, so that it counts if the load ends in a
-    /// reset.
-    chosen: Vec<ConversationId>,
-    /// The conversations that were loaded on schedule. Only their slots count as taken when due conversations are chosen.
-    /// Otherwise a stranger could starve the due queue, because any member's invitation loads its conversation on demand.
-    scheduled: Vec<ConversationId>,
+    summaries: SummaryStore,
+    scheduler: Scheduler,
     due_queue: DueQueue,
-    phase: Phase,
 }
 
 impl ConversationCache {
     /// Creates an empty cache. Its first tick comes at once, and reads the due queue.
     pub(crate) fn new(source: Box<dyn Source>, slots: usize, builder: &mut StepBuilder<'_>) -> Self {
         let mut cache = ConversationCache {
-            source,
             slots,
             entries: LiteMap::new(),
-            changed: LiteMap::new(),
-            chosen: Vec::new(),
-            scheduled: Vec::new(),
+            summaries: SummaryStore::new(source),
+            scheduler: Scheduler::new(),
             due_queue: DueQueue::default(),
-            phase: Phase::Waiting(None),
         };
         cache.due_queue.on_added(0);
         cache.set_timer(builder);
@@ -91,7 +68,7 @@ impl ConversationCache {
     }
 
     pub(crate) fn source(&self) -> &dyn Source {
-        &*self.source
+        self.summaries.source()
     }
 
     pub(crate) fn get(&self, id: &ConversationId) -> Option<&CacheEntry> {
@@ -107,27 +84,22 @@ impl ConversationCache {
     }
 
     pub(crate) fn is_closing(&self) -> bool {
-        self.phase == Phase::Closing
+        self.scheduler.is_closing()
     }
 
     /// Whether a due conversation is not loaded yet.
     pub(crate) fn has_waiting(&self, with_strangers: bool, now_ms: u64) -> bool {
-        !self.chosen.is_empty()
-            || !self.changed.is_empty()
+        !self.scheduler.chosen().is_empty()
+            || self.summaries.has_uncommitted()
             || self.due_queue.has_waiting(with_strangers, now_ms)
     }
 
     /// A conversation's latest summary, even if that is not committed yet. `None` if the conversation is unknown.
     pub(crate) fn summary(&self, id: &ConversationId) -> Result<Option<SummaryRow>, OpenError> {
-        if let Some(entry) = self.entries.get(id) {
-            return Ok(entry.summary().cloned());
+        match self.entries.get(id) {
+            Some(entry) => Ok(entry.summary().cloned()),
+            None => self.summaries.get(id),
         }
-        if let Some(changed) = self.changed.get(id) {
-            return Ok(changed.clone());
-        }
-        let key = SummaryRow::key_of(*id);
-        let rows = self.source.read(&[Read::Row(Table::Summaries, key.clone())])?;
-        Ok(rows.row(&key)?)
     }
 
     /// Reads one page of an index. Returns the summaries that its rows point to, and the cursor for the next page.
@@ -136,38 +108,24 @@ impl ConversationCache {
         after: &Key,
         rows_max: u32,
     ) -> Result<(Vec<SummaryRow>, Option<Key>), OpenError> {
-        let is_of_index = |key: &Key| key.parts().first() == after.parts().first();
-        let (page, mut summaries) = (self.source.page(Table::Summaries, after, rows_max)?, Vec::new());
-        for (key, _) in page.rows.iter().filter(|(key, _)| is_of_index(key)) {
-            summaries.extend(self.summary(&IndexRow::parse(key)?.conversation_id)?);
+        let (ids, next) = self.summaries.index_page(after, rows_max)?;
+        let mut summaries = Vec::new();
+        for id in &ids {
+            summaries.extend(self.summary(id)?);
         }
-        Ok((summaries, page.next.filter(is_of_index)))
+        Ok((summaries, next))
     }
 
     /// The rows of an index whose conversations are not loaded.
     pub(crate) fn unloaded(&self, index: Index<'_>) -> Result<Vec<IndexRow>, OpenError> {
-        let rows = self
-            .source
-            .read(&[Read::Prefix(Table::Summaries, index.prefix())])?;
-        let mut found = Vec::new();
-        for key in rows.keys(Table::Summaries) {
-            let row = IndexRow::parse(key)?;
-            found.extend((!self.entries.contains_key(&row.conversation_id)).then_some(row));
-        }
-        Ok(found)
+        let mut rows = self.summaries.index(index)?;
+        rows.retain(|row| !self.entries.contains_key(&row.conversation_id));
+        Ok(rows)
     }
 
     /// The earliest time in the committed due queue.
     pub(crate) fn first_due_ms(&self) -> Result<Option<u64>, OpenError> {
-        let mut after = Some(Index::Work.prefix());
-        while let Some(key) = after {
-            let page = self.source.page(Table::Summaries, &key, 1)?;
-            if let Some((key, _)) = page.rows.first() {
-                return Ok(Some(IndexRow::parse(key)?.number));
-            }
-            after = page.next;
-        }
-        Ok(None)
+        self.summaries.first_due_ms()
     }
 
     /// Adds the entry of a conversation that was just loaded. Without a summary, it caches that no such conversation
@@ -178,7 +136,7 @@ impl ConversationCache {
         summary: Option<SummaryRow>,
         builder: &mut StepBuilder<'_>,
     ) {
-        self.changed.remove(&id);
+        self.summaries.on_loaded(&id);
         self.entries.insert(id, CacheEntry::new(summary, builder.now_ms));
         self.set_timer(builder);
     }
@@ -196,20 +154,7 @@ impl ConversationCache {
             Some(entry) => entry.replace_summary(summary),
             None => [None, summary],
         };
-        commit(id, before, after, builder);
-    }
-
-    /// Reschedules a conversation that is not loaded.
-    fn set_due(&mut self, summary: SummaryRow, due: Due, builder: &mut StepBuilder<'_>) {
-        let (id, due) = (summary.conversation_id, Some(due));
-        let after = SummaryRow {
-            due,
-            ..summary.clone()
-        };
-        if after != summary {
-            self.changed.insert(id, Some(after.clone()));
-            commit(id, Some(summary), Some(after), builder);
-        }
+        summary_store::commit(id, before, after, builder);
     }
 
     /// Makes a topic's conversation due, because a webhook or a sweep has reported an envelope at `position`. `is_read`
@@ -234,16 +179,12 @@ impl ConversationCache {
             };
             // Another webhook neither postpones a due conversation nor ends its quarantine.
             if summary.due.is_none_or(|due| due.at_ms > now_ms && due.tries == 0) {
-                let (at_ms, since_ms) = (now_ms, now_ms);
-                self.set_due(
-                    summary,
-                    Due {
-                        at_ms,
-                        since_ms,
-                        tries: 0,
-                    },
-                    builder,
-                );
+                let due = Due {
+                    at_ms: now_ms,
+                    since_ms: now_ms,
+                    tries: 0,
+                };
+                self.summaries.set_due(summary, due, builder);
             }
         }
         Ok(())
@@ -281,34 +222,24 @@ impl ConversationCache {
     ) {
         let address = summary.address.clone();
         builder.effect(Effect::Cache(CacheEvent::Quarantined { address, damage }));
-        let due = Due {
-            at_ms: builder.now_ms + DAY_MS,
-            since_ms: builder.now_ms,
-            tries: TRIES_MAX - 1,
-        };
-        self.set_due(summary, due, builder);
+        let due = quarantine::due_after(builder.now_ms);
+        self.summaries.set_due(summary, due, builder);
     }
 
     /// Begins a tick. Returns the conversations to load now.
     pub(crate) fn begin_tick(&mut self) -> Vec<ConversationId> {
-        if self.is_closing() {
-            return Vec::new();
-        }
-        self.phase = Phase::Ticking;
-        self.scheduled.retain(|id| self.entries.contains_key(id));
-        self.scheduled.extend(&self.chosen);
-        std::mem::take(&mut self.chosen)
+        self.scheduler.begin_tick(|id| self.entries.contains_key(id))
     }
 
     /// Stops the ticks, and takes back the tries of the conversations that were chosen and are not loaded yet.
     pub(crate) fn close(&mut self, builder: &mut StepBuilder<'_>) -> Result<(), OpenError> {
-        self.phase = Phase::Closing;
-        builder.cancel_timer(TimerId::CacheTick);
-        for id in std::mem::take(&mut self.chosen) {
-            let unloaded = self.summary(&id)?.filter(|_| self.get(&id).is_none());
-            if let Some((mut due, summary)) = unloaded.and_then(|summary| Some((summary.due?, summary))) {
+        for id in self.scheduler.close(builder) {
+            if !self.entries.contains_key(&id)
+                && let Some(summary) = self.summaries.get(&id)?
+                && let Some(mut due) = summary.due
+            {
                 due.tries = due.tries.saturating_sub(1);
-                self.set_due(summary, due, builder);
+                self.summaries.set_due(summary, due, builder);
             }
         }
         Ok(())
@@ -319,8 +250,8 @@ impl ConversationCache {
         let summary = self.get(id).and_then(CacheEntry::summary);
         let payer = summary.and_then(|summary| summary.payer);
         // One with many notices gives way even if it was scheduled, or it could keep one out that the host asks for.
-        let gives_way =
-            !self.scheduled.contains(id) || summary.is_some_and(|row| weight::notice_slots(row) > 0);
+        let gives_way = !self.scheduler.scheduled().contains(id)
+            || summary.is_some_and(|row| weight::notice_slots(row) > 0);
         if self.is_closing() {
             Pressure::Closing
         } else if (taken > self.slots && gives_way) || self.due_queue.is_contended(payer) {
@@ -365,12 +296,11 @@ impl ConversationCache {
     /// Removes an entry, and stores and returns its final summary. Call [`store_summary`](Self::store_summary) first.
     pub(crate) fn evict(&mut self, id: ConversationId, builder: &mut StepBuilder<'_>) -> Option<SummaryRow> {
         let [before, summary] = self.entries.remove(&id)?.evict();
-        commit(id, before, summary.clone(), builder);
-        self.changed.insert(id, summary.clone());
-        let (conversation_id, address) = (id, summary.as_ref()?.address.clone());
+        self.summaries.replace(id, before, summary.clone(), builder);
+        let address = summary.as_ref()?.address.clone();
         // The batch cannot defer this effect, so it is committed at once.
         builder.effect(Effect::Cache(CacheEvent::Unloaded {
-            conversation_id,
+            conversation_id: id,
             address,
         }));
         summary
@@ -378,14 +308,12 @@ impl ConversationCache {
 
     /// Gives the free slots to due conversations if a tick ends with this batch, and sets the timer for the next tick.
     pub(crate) fn end_batch(&mut self, builder: &mut StepBuilder<'_>) -> Result<(), OpenError> {
-        if self.phase == Phase::Ticking {
-            self.phase = Phase::Waiting(None);
+        if self.scheduler.end_tick() {
             self.choose(builder)?;
         }
-        for (id, summary) in std::mem::take(&mut self.changed) {
-            if let Some(due) = summary
-                .and_then(|summary| summary.due)
-                .filter(|_| !self.chosen.contains(&id))
+        for (id, summary) in self.summaries.end_batch() {
+            if let Some(due) = summary.and_then(|summary| summary.due)
+                && !self.scheduler.chosen().contains(&id)
             {
                 self.due_queue.on_added(due.at_ms);
             }
@@ -396,61 +324,46 @@ impl ConversationCache {
 
     /// Chooses the conversations that the next tick loads, and counts a try for each. Quarantines those with too many.
     fn choose(&mut self, builder: &mut StepBuilder<'_>) -> Result<(), OpenError> {
-        let (now_ms, taken) = (builder.now_ms, self.taken(&self.scheduled));
-        let is_skipped = |id: &ConversationId| self.entries.contains_key(id) || self.changed.contains_key(id);
-        let mut has_suspect = self.entries.values().any(CacheEntry::is_suspect);
-        for (mut due, summary) in
-            self.due_queue
-                .choose(&*self.source, self.slots, taken, &is_skipped, now_ms)?
-        {
-            let id = summary.conversation_id;
+        let now_ms = builder.now_ms;
+        // Only scheduled loads count against the capacity here. Any member's invitation loads its conversation on demand, so
+        // a stranger could otherwise starve the due queue.
+        let taken = self.taken(self.scheduler.scheduled());
+        let is_skipped =
+            |id: &ConversationId| self.entries.contains_key(id) || self.summaries.is_uncommitted(id);
+        let source = self.summaries.source();
+        let candidates = self
+            .due_queue
+            .choose(source, self.slots, taken, &is_skipped, now_ms)?;
+
+        let mut gate = SuspectGate::new(self.entries.values().any(CacheEntry::is_suspect));
+        for (mut due, summary) in candidates {
             due.tries += 1;
-            if due.tries > TRIES_MAX {
-                self.quarantine(summary, None, builder);
-            } else if due.tries > TRUSTED_TRIES_MAX && std::mem::replace(&mut has_suspect, true) {
-                self.due_queue.on_added(now_ms + TICK_MS);
-            } else {
-                self.set_due(summary, due, builder);
-                self.chosen.push(id);
+            match gate.judge(due.tries) {
+                Verdict::Load => {
+                    self.scheduler.choose(summary.conversation_id);
+                    self.summaries.set_due(summary, due, builder);
+                }
+                Verdict::Postpone => self.due_queue.on_added(now_ms + TICK_MS),
+                Verdict::Quarantine => self.quarantine(summary, None, builder),
             }
         }
         Ok(())
     }
 
+    /// Schedules the next tick for the earliest time at which a conversation may need to be loaded or evicted.
     fn set_timer(&mut self, builder: &mut StepBuilder<'_>) {
-        let (Phase::Waiting(set_ms), now_ms) = (self.phase, builder.now_ms) else {
-            return;
-        };
         let pause_ms = if self.entries.len() > self.slots {
             CONTENDED_TICK_MS
         } else {
             TICK_MS
         };
         let times = [
-            (!self.chosen.is_empty()).then_some(now_ms),
-            (!self.entries.is_empty()).then_some(now_ms + pause_ms),
+            (!self.scheduler.chosen().is_empty()).then_some(builder.now_ms),
+            (!self.entries.is_empty()).then_some(builder.now_ms + pause_ms),
             self.due_queue.next_ms(),
         ];
-        let next_ms = times.into_iter().flatten().min();
-        if let Some(at_ms) = next_ms.filter(|at_ms| set_ms.is_none_or(|set_ms| *at_ms < set_ms)) {
-            self.phase = Phase::Waiting(Some(at_ms));
-            builder.set_timer(TimerId::CacheTick, at_ms);
+        if let Some(at_ms) = times.into_iter().flatten().min() {
+            self.scheduler.tick_by(at_ms, builder);
         }
-    }
-}
-
-/// Writes a summary in this step, if it has changed.
-fn commit(
-    conversation_id: ConversationId,
-    before: Option<SummaryRow>,
-    after: Option<SummaryRow>,
-    builder: &mut StepBuilder<'_>,
-) {
-    if before != after {
-        builder.commit(KeepSummary {
-            conversation_id,
-            before: before.map(Box::new),
-            after: after.map(Box::new),
-        });
     }
 }

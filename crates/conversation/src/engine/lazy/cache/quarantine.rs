@@ -1,0 +1,64 @@
+//! Keeps a conversation that crashes the process, for example by exhausting its memory, from causing a crash loop.
+//!
+//! Each scheduled load is first counted in the store as a *try*, and the count is cleared once the conversation has run for
+//! a while. A conversation with several uncleared tries is a *suspect*. After too many, or if its rows are corrupt, it is
+//! *quarantined*: it is not scheduled again for a day.
+
+use crate::engine::io::timing::DAY_MS;
+use crate::store::rows::Due;
+
+/// The number of tries after which a conversation is a suspect.
+const TRUSTED_TRIES_MAX: u32 = 2;
+
+/// The number of tries after which a conversation is quarantined.
+const TRIES_MAX: u32 = 5;
+
+/// What to do with a conversation that is due and has been given a slot.
+pub(super) enum Verdict {
+    /// Load it on the next tick.
+    Load,
+    /// Leave it in the queue, because another suspect is loaded.
+    Postpone,
+    /// Quarantine it.
+    Quarantine,
+}
+
+/// Admits only one suspect at a time, so that the next crash identifies the conversation that causes it.
+pub(super) struct SuspectGate {
+    is_occupied: bool,
+}
+
+impl SuspectGate {
+    /// Creates the gate for one tick. `is_occupied` is whether a suspect is already loaded.
+    pub(super) fn new(is_occupied: bool) -> Self {
+        SuspectGate { is_occupied }
+    }
+
+    /// Decides whether to load a conversation. `tries` includes the one that is about to start.
+    pub(super) fn judge(&mut self, tries: u32) -> Verdict {
+        if tries > TRIES_MAX {
+            Verdict::Quarantine
+        } else if !is_suspect(tries) {
+            Verdict::Load
+        } else if self.is_occupied {
+            Verdict::Postpone
+        } else {
+            self.is_occupied = true;
+            Verdict::Load
+        }
+    }
+}
+
+/// Returns whether a conversation with this many tries may be the cause of the recent crashes.
+pub(super) fn is_suspect(tries: u32) -> bool {
+    tries > TRUSTED_TRIES_MAX
+}
+
+/// Returns the schedule of a conversation that is quarantined now: it gets one more try in a day.
+pub(super) fn due_after(now_ms: u64) -> Due {
+    Due {
+        at_ms: now_ms + DAY_MS,
+        since_ms: now_ms,
+        tries: TRIES_MAX - 1,
+    }
+}

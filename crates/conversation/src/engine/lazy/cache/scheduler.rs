@@ -1,0 +1,92 @@
+//! Decides when the cache's next *tick* runs, and tracks the conversations that ticks load.
+//!
+//! A scheduled load takes two ticks. The first chooses the conversation and commits its try, and the second loads it. The
+//! try therefore counts even if the load crashes the process.
+
+use crate::engine::io::{StepBuilder, TimerId};
+use crate::values::ConversationId;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Phase {
+    /// Between two ticks. Holds the time of the next one, if its timer is set.
+    Waiting(Option<u64>),
+    /// A tick is running, and ends with the current batch.
+    Ticking,
+    /// The engine is about to close, and accepts no more work.
+    Closing,
+}
+
+/// The tick timer, and the conversations that are loaded on schedule rather than on demand.
+pub(super) struct Scheduler {
+    phase: Phase,
+    /// The conversations that the next tick loads.
+    chosen: Vec<ConversationId>,
+    /// The conversations that earlier ticks have loaded.
+    scheduled: Vec<ConversationId>,
+}
+
+impl Scheduler {
+    pub(super) fn new() -> Self {
+        Scheduler {
+            phase: Phase::Waiting(None),
+            chosen: Vec::new(),
+            scheduled: Vec::new(),
+        }
+    }
+
+    pub(super) fn is_closing(&self) -> bool {
+        self.phase == Phase::Closing
+    }
+
+    /// Returns the conversations that the next tick loads.
+    pub(super) fn chosen(&self) -> &[ConversationId] {
+        &self.chosen
+    }
+
+    /// Returns the conversations that were loaded on schedule, including any that were evicted since the last tick.
+    pub(super) fn scheduled(&self) -> &[ConversationId] {
+        &self.scheduled
+    }
+
+    /// Makes the next tick load a conversation.
+    pub(super) fn choose(&mut self, id: ConversationId) {
+        self.chosen.push(id);
+    }
+
+    /// Starts a tick, and returns the conversations to load now.
+    pub(super) fn begin_tick(&mut self, is_loaded: impl Fn(&ConversationId) -> bool) -> Vec<ConversationId> {
+        if self.is_closing() {
+            return Vec::new();
+        }
+        self.phase = Phase::Ticking;
+        self.scheduled.retain(is_loaded);
+        self.scheduled.extend(&self.chosen);
+        std::mem::take(&mut self.chosen)
+    }
+
+    /// Ends the running tick, and returns whether there was one.
+    pub(super) fn end_tick(&mut self) -> bool {
+        let was_ticking = self.phase == Phase::Ticking;
+        if was_ticking {
+            self.phase = Phase::Waiting(None);
+        }
+        was_ticking
+    }
+
+    /// Sets the timer so that the next tick runs no later than `at_ms`. Does nothing during a tick or while closing.
+    pub(super) fn tick_by(&mut self, at_ms: u64, builder: &mut StepBuilder<'_>) {
+        if let Phase::Waiting(timer_ms) = self.phase
+            && timer_ms.is_none_or(|timer_ms| at_ms < timer_ms)
+        {
+            self.phase = Phase::Waiting(Some(at_ms));
+            builder.set_timer(TimerId::CacheTick, at_ms);
+        }
+    }
+
+    /// Stops the ticks, and returns the conversations that the next tick would have loaded.
+    pub(super) fn close(&mut self, builder: &mut StepBuilder<'_>) -> Vec<ConversationId> {
+        self.phase = Phase::Closing;
+        builder.cancel_timer(TimerId::CacheTick);
+        std::mem::take(&mut self.chosen)
+    }
+}

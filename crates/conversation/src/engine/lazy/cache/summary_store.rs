@@ -1,0 +1,140 @@
+//! Reads and writes conversation summaries and their indexes without loading the conversations.
+//!
+//! The [`Source`] shows only committed rows, so the summaries that the current batch has changed are read from memory until
+//! the batch ends.
+
+use litemap::LiteMap;
+
+use crate::engine::io::{OpenError, StepBuilder};
+use crate::store::rows::{Due, Index, IndexRow, SummaryRow};
+use crate::store::transition::KeepSummary;
+use crate::store::{Key, Read, Source, Table};
+use crate::values::ConversationId;
+
+/// The stored summaries, overlaid with the current batch's changes to conversations that are not loaded.
+pub(super) struct SummaryStore {
+    source: Box<dyn Source>,
+    /// The summaries that the current batch has changed. `None` means that the summary was deleted.
+    uncommitted: LiteMap<ConversationId, Option<SummaryRow>>,
+}
+
+impl SummaryStore {
+    pub(super) fn new(source: Box<dyn Source>) -> Self {
+        SummaryStore {
+            source,
+            uncommitted: LiteMap::new(),
+        }
+    }
+
+    pub(super) fn source(&self) -> &dyn Source {
+        &*self.source
+    }
+
+    /// Returns the latest summary of a conversation that is not loaded, or `None` if the conversation is unknown.
+    pub(super) fn get(&self, id: &ConversationId) -> Result<Option<SummaryRow>, OpenError> {
+        if let Some(summary) = self.uncommitted.get(id) {
+            return Ok(summary.clone());
+        }
+        let key = SummaryRow::key_of(*id);
+        let rows = self.source.read(&[Read::Row(Table::Summaries, key.clone())])?;
+        Ok(rows.row(&key)?)
+    }
+
+    /// Returns all committed rows of an index.
+    pub(super) fn index(&self, index: Index<'_>) -> Result<Vec<IndexRow>, OpenError> {
+        let rows = self
+            .source
+            .read(&[Read::Prefix(Table::Summaries, index.prefix())])?;
+        let mut parsed = Vec::new();
+        for key in rows.keys(Table::Summaries) {
+            parsed.push(IndexRow::parse(key)?);
+        }
+        Ok(parsed)
+    }
+
+    /// Reads one page of the index that `after` belongs to. Returns its conversations and the cursor for the next page.
+    pub(super) fn index_page(
+        &self,
+        after: &Key,
+        rows_max: u32,
+    ) -> Result<(Vec<ConversationId>, Option<Key>), OpenError> {
+        let is_in_index = |key: &Key| key.parts().first() == after.parts().first();
+        let page = self.source.page(Table::Summaries, after, rows_max)?;
+        let mut ids = Vec::new();
+        for (key, _) in page.rows.iter().filter(|(key, _)| is_in_index(key)) {
+            ids.push(IndexRow::parse(key)?.conversation_id);
+        }
+        Ok((ids, page.next.filter(is_in_index)))
+    }
+
+    /// Returns the earliest time in the committed due queue.
+    pub(super) fn first_due_ms(&self) -> Result<Option<u64>, OpenError> {
+        let mut after = Some(Index::Work.prefix());
+        while let Some(key) = after {
+            let page = self.source.page(Table::Summaries, &key, 1)?;
+            if let Some((key, _)) = page.rows.first() {
+                return Ok(Some(IndexRow::parse(key)?.number));
+            }
+            after = page.next;
+        }
+        Ok(None)
+    }
+
+    /// Reschedules a conversation that is not loaded.
+    pub(super) fn set_due(&mut self, before: SummaryRow, due: Due, builder: &mut StepBuilder<'_>) {
+        if before.due == Some(due) {
+            return;
+        }
+        let after = SummaryRow {
+            due: Some(due),
+            ..before.clone()
+        };
+        self.replace(before.conversation_id, Some(before), Some(after), builder);
+    }
+
+    /// Writes the summary of a conversation that is not loaded, and remembers it until the batch ends.
+    pub(super) fn replace(
+        &mut self,
+        id: ConversationId,
+        before: Option<SummaryRow>,
+        after: Option<SummaryRow>,
+        builder: &mut StepBuilder<'_>,
+    ) {
+        self.uncommitted.insert(id, after.clone());
+        commit(id, before, after, builder);
+    }
+
+    /// Forgets the uncommitted summary of a conversation that was loaded, because its cache entry holds it from now on.
+    pub(super) fn on_loaded(&mut self, id: &ConversationId) {
+        self.uncommitted.remove(id);
+    }
+
+    pub(super) fn is_uncommitted(&self, id: &ConversationId) -> bool {
+        self.uncommitted.contains_key(id)
+    }
+
+    pub(super) fn has_uncommitted(&self) -> bool {
+        !self.uncommitted.is_empty()
+    }
+
+    /// Returns the summaries that the batch has changed, and forgets them because the batch is about to be committed.
+    pub(super) fn end_batch(&mut self) -> LiteMap<ConversationId, Option<SummaryRow>> {
+        std::mem::take(&mut self.uncommitted)
+    }
+}
+
+/// Adds the write of a summary to the current step, unless the summary is unchanged.
+pub(super) fn commit(
+    conversation_id: ConversationId,
+    before: Option<SummaryRow>,
+    after: Option<SummaryRow>,
+    builder: &mut StepBuilder<'_>,
+) {
+    if before != after {
+        builder.commit(KeepSummary {
+            conversation_id,
+            before: before.map(Box::new),
+            after: after.map(Box::new),
+        });
+    }
+}
