@@ -9,7 +9,7 @@ import type { Handle } from "../../conclave_web_client.js";
 import { type ConclaveError, hasCode } from "../../rules/errors.js";
 import { isLive, isReportDue, newestFirst, shortageError } from "../../rules/object/subscriptions.js";
 import { fromCore } from "../../wasm/core_errors.js";
-import type { Rounds } from "./rules/subscription_diff.js";
+import type { Rounds } from "./rules/topic_listing.js";
 import type { PushRows } from "./rows.js";
 
 /** The sample's size for each subscription that must go. If half of all topics are dead, one in 4 billion samples has no dead one. */
@@ -34,10 +34,10 @@ export class SubscriptionEviction {
    */
   async makeRoom(loaded: readonly string[], replace: (evicted: Rounds) => Promise<boolean>): Promise<void> {
     const subscribed = await this.#rows.rounds(loaded);
-    const lacking = loaded.filter((topic) => !subscribed.has(topic));
-    const evicted = await this.#choose(lacking, subscribed);
+    const unsubscribed = loaded.filter((topic) => !subscribed.has(topic));
+    const evicted = await this.#choose(unsubscribed, subscribed);
     const rounds = new Map(evicted.map(({ topic, round }) => [topic, round]));
-    const hasRoom = lacking.length === 0 || (evicted.length > 0 && (await replace(rounds)));
+    const hasRoom = unsubscribed.length === 0 || (evicted.length > 0 && (await replace(rounds)));
     const at = Date.now();
     const shortage = { at, isLive: !hasRoom || evicted.some((one) => isLive(one, at)) };
     if (!isReportDue(shortage, await this.#rows.reportedShortage())) return;
@@ -45,15 +45,15 @@ export class SubscriptionEviction {
     await this.#rows.storeReportedShortage(shortage);
   }
 
-  async #choose(lacking: readonly string[], kept: Rounds) {
-    const [first] = lacking;
+  async #choose(unsubscribed: readonly string[], kept: Rounds) {
+    const [first] = unsubscribed;
     if (first === undefined) return [];
     // A topic is a hash, so those that follow one are a random sample.
-    const sample = [...(await this.#rows.following(first, kept.size + SAMPLES_EACH * lacking.length))];
+    const sample = [...(await this.#rows.following(first, kept.size + SAMPLES_EACH * unsubscribed.length))];
     const candidates = sample
       .filter(([topic]) => !kept.has(topic))
       .map(async ([topic, round]) => ({ ...(await this.#useOf(topic)), topic, round }));
-    return newestFirst(await Promise.all(candidates)).slice(-lacking.length);
+    return newestFirst(await Promise.all(candidates)).slice(-unsubscribed.length);
   }
 
   async #useOf(topic: string) {

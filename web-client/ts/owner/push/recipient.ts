@@ -11,7 +11,8 @@ import { toBase64url } from "../../rules/util/base64url.js";
 import { HOUR_MS } from "../../rules/util/time.js";
 import { type CallRpc, RecipientClient } from "./recipient_client.js";
 import { RecipientState, type Target, TARGET_GONE } from "./rules/recipient_state.js";
-import { type TopicListing, type RoundChange, type Rounds, SubscriptionDiff } from "./rules/subscription_diff.js";
+import { SubscriptionDiff } from "./rules/subscription_diff.js";
+import type { RoundChange, Rounds, TopicListing } from "./rules/topic_listing.js";
 
 /** How often a running endpoint renews its recipient. A recipient lasts at least a day. */
 export const RENEW_MS = 6 * HOUR_MS;
@@ -101,11 +102,11 @@ export class Recipient {
         if (target === undefined) return this.problem;
         if (this.#state.row.phase !== "registered") await this.#register(target);
         await this.#save(this.#state.observed(this.#deps.now(), this.#deps.instance()));
-        const lacking = await this.#subscribe(target, await readListing(target));
-        if (lacking === 0) return this.problem;
-        if (lacking === "again") continue;
+        const overCapacity = await this.#subscribe(target, await readListing(target));
+        if (overCapacity === 0) return this.problem;
+        if (overCapacity === "again") continue;
         const { count } = this.#state.row;
-        const message = `only ${count} of ${count + lacking} topics have a subscription`;
+        const message = `only ${count} of ${count + overCapacity} topics have a subscription`;
         return new ConclaveError("resource-exhausted", message, { retryable: true });
       }
     } catch (thrown) {
@@ -141,7 +142,7 @@ export class Recipient {
       const before = this.#state;
       const batch = diff.next(before, this.#capacity);
       const topics = new Set(batch.changes.map(([topic]) => topic));
-      if (topics.size === 0 && this.#deps.now() < this.#renewAt) return batch.lacking;
+      if (topics.size === 0 && this.#deps.now() < this.#renewAt) return batch.overCapacity;
       await this.#save(before.sending(topics));
       const answer = await this.#client.update(batch, before.row.epoch);
       if (answer === "full") {

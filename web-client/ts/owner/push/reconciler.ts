@@ -24,7 +24,7 @@ import { SubscriptionEviction } from "./eviction.js";
 import { type ReadListing, Recipient, RENEW_MS } from "./recipient.js";
 import { PushRows } from "./rows.js";
 import type { Target } from "./rules/recipient_state.js";
-import type { TopicListing, Rounds, TopicWithKey } from "./rules/subscription_diff.js";
+import type { TopicListing, Rounds, TopicWithKey } from "./rules/topic_listing.js";
 
 /** The least time between two updates in the background, so that a flood of invitations shares its calls and its writes. */
 const GAP_MS = 250;

@@ -9,7 +9,7 @@ import type { Change, Database, TableRow } from "../../hosts/host.js";
 import { rowAt, rowsAfter } from "../../hosts/lookups.js";
 import { readRows } from "../../hosts/rows.js";
 import type { Dependencies } from "./recipient.js";
-import type { Rounds } from "./rules/subscription_diff.js";
+import type { Rounds } from "./rules/topic_listing.js";
 
 /** See `src/store/mod.rs`. */
 const TABLE = "local";

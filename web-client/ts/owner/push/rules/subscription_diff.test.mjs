@@ -27,8 +27,8 @@ test("the topics of an unanswered call are sent again, if the update sees them",
 });
 
 test("subscriptions that the update does not see use up capacity, and the end of the list gives way", () => {
-  const { adds, removes, lacking } = batchOf("abc", { c: 2 }, { count: 9 }, 10);
-  assert.deepEqual([adds, removes, lacking], ["ab", "c", 1]);
+  const { adds, removes, overCapacity } = batchOf("abc", { c: 2 }, { count: 9 }, 10);
+  assert.deepEqual([adds, removes, overCapacity], ["ab", "c", 1]);
 });
 
 test("after a refusal the capacity is halfway to what was taken, or half if even that is refused", () => {

@@ -1,0 +1,24 @@
+/**
+ * The input of a push update: the topics that should have a subscription, and what the store records about them.
+ *
+ * An agent in a Durable Object has only some of its conversations loaded, so a listing can be partial.
+ */
+
+/** The round (a generation counter) in which each topic was last subscribed to. */
+export type Rounds = ReadonlyMap<string, number>;
+
+/** A topic's new round, or `undefined` if the topic loses its subscription. */
+export type RoundChange = readonly [topic: string, round: number | undefined];
+
+/** A topic and its HMAC key, in base64url. */
+export type TopicWithKey = readonly [topic: string, key: string | undefined];
+
+/** The topics that one push update considers. */
+export interface TopicListing {
+  /** The topics that should have a subscription, most important first. */
+  readonly listed: readonly TopicWithKey[];
+  /** Returns whether the listing is authoritative for `topic`. A covered topic that is not listed is unsubscribed. */
+  covers(topic: string): boolean;
+  /** The stored subscriptions of the covered topics. */
+  readonly stored: Rounds;
+}
