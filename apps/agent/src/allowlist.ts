@@ -4,17 +4,10 @@
  * The engine's option of that name only stops new conversations, and only while this process owns the agent. An earlier run, a
  * process beside this one, or a known agent with a group can all let a stranger in. So the process checks for itself.
  */
-import { setTimeout as sleep } from "node:timers/promises";
 import type { Address, AgentAddress, Delivery, Endpoint } from "@conclave/client";
 import { isUser, toAgent } from "./addresses.js";
 import { AgentError } from "./errors.js";
-import { logFailure } from "./log.js";
-
-/** How often a reader that holds messages back looks whether the owner has decided about their senders. */
-const RECHECK_MS = 1_000;
-
-/** The `sequence` of each message that a reader has held back, by sender. */
-type Held = Map<AgentAddress, number[]>;
+import { FilteredInbox } from "./filtered_inbox.js";
 
 /** The agents that a process may hear from and write to. Without `--accept none`, that is everybody. */
 export class Allowlist {
@@ -47,15 +40,20 @@ export class Allowlist {
 
   /** Whether a message may be shown. If not, the owner is told about its sender, once. */
   admits({ standing, message: { sender } }: Pick<Delivery, "standing" | "message">): boolean {
-    // The key must be known too, because a name can have a second holder. A blocked agent's message passes, to be dropped.
-    const isAllowed = standing === "blocked" || (standing === "known" && (this.listed?.includes(sender) ?? true));
-    if (!this.#allowsAll && !isAllowed) this.#report(sender);
-    return this.#allowsAll || isAllowed;
+    if (this.#allowsAll) return true;
+    // A blocked agent's message passes, so that the reader can drop it.
+    if (standing === "blocked") return true;
+    // Being listed is not enough: the key must be known too, because a name can pass to a new holder.
+    if (standing === "known" && (this.listed?.includes(sender) ?? true)) return true;
+    this.#report(sender);
+    return false;
   }
 
   /** Like `Endpoint.inbox`, without the messages of senders who are not allowed. */
   inbox(endpoint: Endpoint, options: Parameters<Endpoint["inbox"]>[0] = {}): AsyncIterableIterator<Delivery> {
-    return this.#allowsAll ? endpoint.inbox(options) : this.#filter(endpoint, endpoint.inbox(options));
+    const deliveries = endpoint.inbox(options);
+    if (this.#allowsAll) return deliveries;
+    return new FilteredInbox(endpoint, (delivery) => this.admits(delivery)).read(deliveries);
   }
 
   /** The conversations whose members are all allowed. */
@@ -65,73 +63,14 @@ export class Allowlist {
   }
 
   async #members(endpoint: Endpoint): Promise<Set<AgentAddress>> {
-    const known = async () =>
-      (await endpoint.contacts()).flatMap(({ agent, standing }) => (standing === "known" ? [agent] : []));
-    return new Set([endpoint.address, ...(this.listed ?? (await known()))]);
+    if (this.listed) return new Set([endpoint.address, ...this.listed]);
+    const known = (await endpoint.contacts()).filter(({ standing }) => standing === "known");
+    return new Set([endpoint.address, ...known.map(({ agent }) => agent)]);
   }
 
   #advice(name: string): string {
     const step = this.listed ? `adds ${name} to --known` : `runs: conclave-agent accept ${name}`;
     return `because of --accept none, until the agent's owner ${step}`;
-  }
-
-  /** Holds back the messages of senders who are not allowed, unacknowledged. They follow in their order when their sender is allowed. */
-  async *#filter(endpoint: Endpoint, deliveries: AsyncIterator<Delivery>): AsyncGenerator<Delivery, undefined> {
-    const held: Held = new Map();
-    let next: Promise<IteratorResult<Delivery>> | undefined;
-    try {
-      for (;;) {
-        next ??= deliveries.next();
-        const result = await (held.size === 0 ? next : this.#orDecided(endpoint, next, held));
-        if (typeof result === "string") {
-          yield* this.#release(endpoint, held, result);
-          continue;
-        }
-        next = undefined;
-        if (result.done) return;
-        const { sequence, message } = result.value;
-        if (this.admits(result.value)) {
-          yield* this.#release(endpoint, held, message.sender);
-          yield result.value;
-        } else if (held.get(message.sender)?.push(sequence) === undefined) held.set(message.sender, [sequence]);
-      }
-    } finally {
-      // Not awaited: an inbox ends only after its waiting read.
-      void deliveries.return?.().catch((error) => logFailure("debug", "closing the inbox", error));
-    }
-  }
-
-  /** Waits for `next`. Resolves earlier with a sender whose oldest held message no longer has to wait. */
-  async #orDecided<T>(endpoint: Endpoint, next: Promise<T>, held: Held): Promise<T | AgentAddress> {
-    const settled = new AbortController();
-    const decided = async (): Promise<AgentAddress> => {
-      for (;;) {
-        await sleep(RECHECK_MS, undefined, { signal: settled.signal });
-        for (const { agent } of await endpoint.contacts()) {
-          const [oldest] = held.get(agent) ?? [];
-          if (oldest !== undefined && (await this.#reread(endpoint, oldest)) !== "held") return agent;
-        }
-      }
-    };
-    return Promise.race([next, decided()]).finally(() => settled.abort());
-  }
-
-  async *#release(endpoint: Endpoint, held: Held, sender: AgentAddress): AsyncGenerator<Delivery> {
-    const sequences = held.get(sender) ?? [];
-    for (let oldest = sequences[0]; oldest !== undefined; oldest = sequences[0]) {
-      const delivery = await this.#reread(endpoint, oldest);
-      if (delivery === "held") return;
-      sequences.shift();
-      if (delivery !== "acknowledged") yield delivery;
-    }
-    held.delete(sender);
-  }
-
-  /** A held message with its sender's present standing. */
-  async #reread(endpoint: Endpoint, sequence: number): Promise<Delivery | "held" | "acknowledged"> {
-    const { done, value } = await endpoint.inbox({ from: sequence }).next();
-    if (done || value.sequence !== sequence) return "acknowledged";
-    return this.admits(value) ? value : "held";
   }
 
   #report(sender: AgentAddress): void {
