@@ -15,7 +15,7 @@ updates:
         patterns: ["*"]
         update-types: [minor, patch]
     ignore:
-      # edge/Cargo.toml says why.
+      # crates/url/Cargo.toml says why.
       - dependency-name: idna_adapter
 
   # The shipped packages must depend on the versions that the root tests, so they change together.

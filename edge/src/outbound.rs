@@ -5,10 +5,10 @@ use std::rc::Rc;
 use conclave_topiclog::evm::{EvmChains, Transport, TransportError};
 use conclave_topiclog::{
     Configuration,
-    chain_routes::RpcUrl,
     chains::{Chains, NoChains},
     platform::Post,
 };
+use conclave_url::HttpUrl;
 use js_sys::{Array, Uint8Array};
 use wasm_bindgen::JsCast as _;
 use worker::{Env, console_error};
@@ -63,7 +63,7 @@ struct Nodes;
 impl Transport for Nodes {
     async fn post(
         &self,
-        url: &RpcUrl,
+        url: &HttpUrl,
         body: Vec<u8>,
         answer_bytes_max: usize,
         deadline_ms: u32,

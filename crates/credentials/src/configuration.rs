@@ -3,6 +3,8 @@
 
 use std::{fmt, rc::Rc};
 
+use conclave_url::HttpUrl;
+
 use crate::{
     api_key::ApiKeys,
     claims::{Expectations, LEEWAY_SECONDS_MAX},
@@ -48,8 +50,6 @@ pub const ALL_NAMES: [&str; 11] = [
 pub const LIST_ENTRIES_MAX: usize = 32;
 /// The longest audience, issuer or scope, in bytes. Helps keep the public configuration below 64 KiB (CONF-009).
 pub const LIST_ENTRY_BYTES_MAX: usize = 256;
-/// The longest URL of a key set, in bytes.
-pub const JWKS_URL_BYTES_MAX: usize = 2048;
 
 /// An invalid variable. The error never contains a secret.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -68,94 +68,34 @@ fn error(key: &str, reason: impl fmt::Display) -> ConfigurationError {
     }
 }
 
-/// The URL of a key set. It may contain a secret, so `Debug` shows only the host.
-#[derive(Clone, PartialEq, Eq)]
-pub struct JwksUrl {
-    url: String,
-    authority_end: usize,
-    authority_begin: usize,
-}
+/// The URL of a JSON Web Key Set. It may contain a secret, so `Debug` shows only the origin.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct JwksUrl(HttpUrl);
 
 impl JwksUrl {
     /// Parses an `https` URL, or an `http` URL with a loopback host (AUTH-015).
     ///
     /// # Errors
     /// Returns the reason, which never quotes the URL.
-    pub fn parse(url: &str) -> Result<Self, &'static str> {
-        if url.len() > JWKS_URL_BYTES_MAX {
-            return Err("is longer than 2048 bytes");
+    pub fn parse(text: &str) -> Result<Self, String> {
+        let url = HttpUrl::parse_verbatim(text).map_err(|error| error.to_string())?;
+        if !url.origin().is_https() && !url.origin().is_loopback() {
+            return Err("must use https, unless its host is localhost or a loopback address".to_owned());
         }
-        if !url.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'\\') {
-            return Err("has characters that no URL has");
-        }
-        let (scheme, rest) = url.split_once("://").ok_or("is not a URL with a host")?;
-        let authority_begin = url.len() - rest.len();
-        let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
-        if authority.contains('@') || rest.contains('#') {
-            return Err("has credentials before its host or a fragment, which are not sent");
-        }
-        let (host, port) = host_and_port(authority);
-        match scheme {
-            _ if host.is_empty() => Err("has no host"),
-            _ if !is_host(host) || !is_port(port) => Err("has a host or a port that nothing can have"),
-            "https" => Ok(()),
-            "http" if is_loopback(host) => Ok(()),
-            _ => Err("is neither https, nor http to localhost or a loopback address"),
-        }?;
-        Ok(Self {
-            url: url.to_owned(),
-            authority_begin,
-            authority_end: authority_begin + authority.len(),
-        })
+        Ok(Self(url))
     }
 
     /// Returns the full URL for fetching. Never log it.
     #[must_use]
     pub fn expose(&self) -> &str {
-        &self.url
+        self.0.expose()
     }
 
     /// Returns the host and port, the only parts that may be logged (AUTH-027).
     #[must_use]
-    pub fn host(&self) -> &str {
-        &self.url[self.authority_begin..self.authority_end]
+    pub fn host(&self) -> String {
+        self.0.origin().authority()
     }
-}
-
-impl fmt::Debug for JwksUrl {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "JwksUrl({}, …)", self.host())
-    }
-}
-
-/// Splits an authority into host and port. A missing port is an empty string.
-fn host_and_port(authority: &str) -> (&str, &str) {
-    if authority.ends_with(']') {
-        return (authority, "");
-    }
-    authority.rsplit_once(':').unwrap_or((authority, ""))
-}
-
-/// Whether `host` is an IP address or an ASCII name. International names must use their IDNA form.
-fn is_host(host: &str) -> bool {
-    let in_brackets = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));
-    match in_brackets {
-        Some(address) => address.parse::<std::net::Ipv6Addr>().is_ok(),
-        None => host
-            .bytes()
-            .all(|byte| byte.is_ascii_alphanumeric() || b"-._".contains(&byte)),
-    }
-}
-
-fn is_port(port: &str) -> bool {
-    port.is_empty() || (port.bytes().all(|byte| byte.is_ascii_digit()) && port.parse::<u16>().is_ok())
-}
-
-fn is_loopback(host: &str) -> bool {
-    let address: Option<std::net::Ipv4Addr> = host.parse().ok();
-    host.eq_ignore_ascii_case("localhost")
-        || host == "[::1]"
-        || address.is_some_and(|address| address.is_loopback())
 }
 
 /// The keys that sign tokens.
@@ -448,7 +388,7 @@ mod tests {
         let SigningKeys::Fetched { url, timing } = &credentials.signing_keys else {
             panic!("a key set is fetched");
         };
-        assert_eq!((url.expose(), url.host()), (URL.1, "issuer.example"));
+        assert_eq!((url.expose(), &*url.host()), (URL.1, "issuer.example"));
         assert_eq!(*timing, Timing::new(60, 76).expect("times"));
         let shown = format!("{credentials:?}");
         assert!(!shown.contains("secret") && !shown.contains(KEY.1), "{shown}");
@@ -487,7 +427,7 @@ mod tests {
         for url in [
             "https://issuer.example/.well-known/jwks.json",
             "https://issuer.example:8443/x?y=z",
-            "https://xn--bcher-kva.example./jwks",
+            "https://xn--bcher-kva.example/jwks",
             "https://[2001:db8::1]/jwks",
             "http://localhost:8080/jwks",
             "http://LOCALHOST",
@@ -506,6 +446,7 @@ mod tests {
             "http://issuer.example/jwks",
             "http://localhost.issuer.example/jwks",
             "http://127.0.0.1.issuer.example/jwks",
+            "http://a.localhost/jwks",
             "http://127.1/jwks",
             "http://10.0.0.1/jwks",
             "http://[::2]/jwks",

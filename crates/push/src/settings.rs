@@ -1,7 +1,9 @@
 //! The operator's settings for push, and the check of a URL against them. Start at `PushSettings::route`.
 
+use conclave_url::{HttpUrl, Origin};
+
 use crate::{
-    address::{self, AddressError, Domains, LocalOrigins, Origin},
+    address::{self, AddressError, Domains, LocalOrigins},
     target::Channel,
 };
 
@@ -71,16 +73,16 @@ impl PushSettings {
 
     /// Checks a URL, at its registration and again before each attempt (PUSH-256).
     pub(crate) fn route(&self, channel: Channel, url: &str) -> Result<Route, AddressError> {
-        let origin = Origin::of(url)?;
+        let origin = HttpUrl::parse(url)?.origin().clone();
         let is_local = self.local_origins.contains(&origin);
         let host = match is_local {
             true => origin.to_string(),
-            false => origin.public_domain()?.to_owned(),
+            false => address::public_https_domain(&origin)?.to_owned(),
         };
         let is_listed = match channel {
             Channel::Webhook => self.webhook_domains.contains(&host),
             Channel::WebPush => {
-                origin.has_own_port() && WEB_PUSH_HOSTS.iter().any(|known| address::matches(known, &host))
+                origin.port().is_none() && WEB_PUSH_HOSTS.iter().any(|known| address::matches(known, &host))
             }
         };
         if !self.serves(channel) || !(is_local || is_listed) {
@@ -100,7 +102,7 @@ impl PushSettings {
 /// The reason, worded to follow the variable's name.
 pub fn parse_contact(text: &str) -> Result<Option<String>, String> {
     let is_mail = text.starts_with("mailto:") && text.contains('@') && !text.contains(char::is_whitespace);
-    let is_site = Origin::of(text).is_ok_and(|origin| origin.public_domain().is_ok());
+    let is_site = HttpUrl::parse(text).is_ok_and(|url| address::public_https_domain(url.origin()).is_ok());
     match text {
         "" => Ok(None),
         _ if is_mail || is_site => Ok(Some(text.to_owned())),

@@ -7,6 +7,7 @@ use bytes::Bytes;
 use conclave_crypto::{Randomness, base64url, randomness::random_array};
 use conclave_grpc_web::Status;
 use conclave_proto::conclave::push::v1::RegisterRequest;
+use conclave_url::HttpUrl;
 use hkdf::Hkdf;
 use p256::{
     PublicKey,
@@ -18,7 +19,6 @@ use sha2::Sha256;
 
 use crate::{
     PushSettings,
-    address::Origin,
     settings::Route,
     target::{Channel, Post},
 };
@@ -69,7 +69,8 @@ impl WebPush {
         if !(1..=TITLE_BYTES_MAX).contains(&request.title.len()) {
             return Err(invalid(format!("title must have 1 to {TITLE_BYTES_MAX} bytes")));
         }
-        let site = Origin::of(&request.navigate).map_err(|error| invalid(format!("navigate {error}")))?;
+        let navigate =
+            HttpUrl::parse(&request.navigate).map_err(|error| invalid(format!("navigate {error}")))?;
         let notification = json!({ "title": request.title, "navigate": request.navigate });
         let plaintext =
             json!({ "web_push": 8030, "mutable": true, "notification": notification }).to_string();
@@ -83,7 +84,7 @@ impl WebPush {
             p256dh: request.p256dh,
             auth: request.auth,
             plaintext,
-            site: site.to_string(),
+            site: navigate.origin().to_string(),
         })
     }
 

@@ -1,11 +1,11 @@
 //! The chains a deployment supports, and the URL of each chain's node (CONF-070, CONF-011).
 
-use std::{collections::BTreeMap, fmt};
+use std::collections::BTreeMap;
+
+use conclave_url::HttpUrl;
 
 /// The most chains a deployment may have.
 pub const CHAINS_MAX: usize = 64;
-/// The longest URL of a node, in bytes.
-pub const RPC_URL_BYTES_MAX: usize = 2048;
 
 /// The CAIP-2 prefix of a chain's name.
 const NAMESPACE: &str = "eip155";
@@ -13,56 +13,9 @@ const NAMESPACE: &str = "eip155";
 const KEY_PREFIX: &str = "CHAIN_";
 const KEY_SUFFIX: &str = "_RPC_URL";
 
-/// A node's JSON-RPC URL. It may contain an API key, so it never appears in logs or errors.
-#[derive(Clone, PartialEq, Eq)]
-pub struct RpcUrl(String);
-
-impl RpcUrl {
-    /// Parses an `https` or `http` URL with a host and no credentials, fragment, whitespace or control characters.
-    ///
-    /// # Errors
-    /// A description of the problem that does not quote the URL.
-    pub fn parse(text: &str) -> Result<RpcUrl, &'static str> {
-        if text.len() > RPC_URL_BYTES_MAX {
-            return Err("is longer than 2048 bytes");
-        }
-        if !text.bytes().all(|byte| byte.is_ascii_graphic()) {
-            return Err("has characters that no URL has");
-        }
-        let rest = text
-            .strip_prefix("https://")
-            .or_else(|| text.strip_prefix("http://"))
-            .ok_or("does not begin with https:// or http://")?;
-        let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
-        let host = authority.rsplit_once(':').map_or(authority, |(host, _)| host);
-        if host.is_empty() {
-            return Err("has no host");
-        }
-        if authority.contains('@') {
-            return Err("has credentials before its host, which are not sent");
-        }
-        if rest.contains('#') {
-            return Err("has a fragment");
-        }
-        Ok(RpcUrl(text.to_owned()))
-    }
-
-    /// Returns the URL for a request. Never log or display it.
-    #[must_use]
-    pub fn expose(&self) -> &str {
-        &self.0
-    }
-}
-
-impl fmt::Debug for RpcUrl {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str("RpcUrl(…)")
-    }
-}
-
 /// The node of each chain, by the chain's EIP-155 number.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ChainRoutes(BTreeMap<u64, RpcUrl>);
+pub struct ChainRoutes(BTreeMap<u64, HttpUrl>);
 
 impl ChainRoutes {
     /// Extracts the canonical decimal number from `CHAIN_<number>_RPC_URL`. Returns `None` for any other name.
@@ -78,18 +31,18 @@ impl ChainRoutes {
     ///
     /// # Errors
     /// Fails if the URL is invalid or there are too many chains.
-    pub fn set(&mut self, chain_id: u64, url: &str) -> Result<(), &'static str> {
-        let url = RpcUrl::parse(url)?;
+    pub fn set(&mut self, chain_id: u64, url: &str) -> Result<(), String> {
+        let url = HttpUrl::parse_verbatim(url).map_err(|error| error.to_string())?;
         self.0.insert(chain_id, url);
         if self.0.len() > CHAINS_MAX {
-            return Err("is one chain more than the 64 there may be");
+            return Err(format!("exceeds the limit of {CHAINS_MAX} chains"));
         }
         Ok(())
     }
 
     /// Returns the URL of a chain's node.
     #[must_use]
-    pub fn get(&self, chain_id: u64) -> Option<&RpcUrl> {
+    pub fn get(&self, chain_id: u64) -> Option<&HttpUrl> {
         self.0.get(&chain_id)
     }
 
@@ -97,7 +50,7 @@ impl ChainRoutes {
     pub fn plain_http(&self) -> impl Iterator<Item = u64> {
         self.0
             .iter()
-            .filter(|(_, url)| url.0.starts_with("http://"))
+            .filter(|(_, url)| !url.origin().is_https())
             .map(|(chain_id, _)| *chain_id)
     }
 
@@ -129,12 +82,11 @@ mod tests {
             "http://[::1]:8545/",
             "https://node.example/v3/key?x=1@2",
         ] {
-            assert_eq!(
-                RpcUrl::parse(url).map(|url| url.expose().to_owned()),
-                Ok(url.to_owned())
-            );
+            let mut routes = ChainRoutes::default();
+            routes.set(1, url).expect(url);
+            assert_eq!(routes.get(1).map(HttpUrl::expose), Some(url));
         }
-        let long = format!("https://node.example/{}", "x".repeat(RPC_URL_BYTES_MAX));
+        let long = format!("https://node.example/{}", "x".repeat(conclave_url::URL_CHARS_MAX));
         for url in [
             "",
             "node.example",
@@ -149,7 +101,7 @@ mod tests {
             "https://node.example/\n",
             &long,
         ] {
-            assert!(RpcUrl::parse(url).is_err(), "{url}");
+            assert!(ChainRoutes::default().set(1, url).is_err(), "{url}");
         }
     }
 

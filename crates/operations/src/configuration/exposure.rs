@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 
 use conclave_grpc_web::Status;
+use conclave_url::Origin;
 
 use crate::configuration::{Settings, Warning};
 
@@ -20,9 +21,9 @@ pub struct Exposure {
 pub(super) enum Allowed {
     Any,
     Localhost,
-    Origin(String),
-    /// The text before and after the star of `https://*.example.org`.
-    Subdomains(String, String),
+    Origin(Origin),
+    /// The subdomains of this origin's host, written as `https://*.example.org`.
+    Subdomains(Origin),
 }
 
 /// Where a request came from, and where it was sent.
@@ -46,7 +47,7 @@ pub struct Arrival<'a> {
 /// Whether a request's headers show that a proxy has passed it on. `header` returns the value for a name in lower case.
 pub fn is_forwarded(header: impl Fn(&str) -> Option<String>) -> bool {
     // Development servers name the host that they serve, and no client.
-    let is_public = |host: String| !is_loopback(&format!("//{host}"));
+    let is_public = |host: String| !leads_to_this_machine(&format!("http://{host}"));
     ["forwarded", "via", "x-forwarded-for", "x-real-ip"]
         .into_iter()
         .any(|name| header(name).is_some())
@@ -66,7 +67,7 @@ impl Arrival<'_> {
     /// A stranger can send `host: localhost`, a hostile page can point its own name at this machine, and a proxy on this
     /// machine calls for anybody. So the host and the address must both be local, and no proxy may show.
     fn is_local(&self) -> bool {
-        is_loopback(self.url) && self.has_local_address() && !self.is_forwarded
+        leads_to_this_machine(self.url) && self.has_local_address() && !self.is_forwarded
     }
 
     fn has_local_address(&self) -> bool {
@@ -77,16 +78,20 @@ impl Arrival<'_> {
     /// Whether a browser on this machine may have sent the request. A page chooses the host and can add forwarding
     /// headers, so those prove nothing. Only a certificate proves a public name.
     fn may_be_from_local_browser(&self) -> bool {
-        self.has_local_address() && (self.url.starts_with("http:") || is_loopback(self.url))
+        let has_certified_name =
+            Origin::of(self.url).is_ok_and(|own| own.is_https() && own.public_domain().is_some());
+        self.has_local_address() && !has_certified_name
     }
 
     /// Whether the deployment itself served the page. A hostile page can point its own name at the deployment (DNS
     /// rebinding), so a name counts only with a certificate. Behind a proxy that ends TLS, an `https` page calls an
     /// `http` URL.
     fn is_own(&self, origin: &str) -> bool {
-        let needs_no_dns = is_loopback(origin) || host(origin).parse::<IpAddr>().is_ok();
-        authority(origin) == authority(self.url)
-            && (origin.starts_with("https:") || needs_no_dns && self.url.starts_with("http:"))
+        let (Ok(page), Ok(own)) = (origin.parse::<Origin>(), Origin::of(self.url)) else {
+            return false;
+        };
+        let needs_no_dns = page.is_loopback() || page.domain().is_none();
+        page.authority() == own.authority() && (page.is_https() || needs_no_dns && !own.is_https())
     }
 }
 
@@ -141,7 +146,7 @@ impl Settings {
                 .filter(|allowed| !(arrival.has_app_login && **allowed == Allowed::Any))
                 .any(|allowed| allowed.matches(origin)),
             None if arrival.has_app_login => false,
-            None => !arrival.may_be_from_local_browser() || is_loopback(origin),
+            None => !arrival.may_be_from_local_browser() || leads_to_this_machine(origin),
         };
         if !is_allowed {
             return Err(Status::permission_denied(
@@ -168,56 +173,34 @@ impl Allowed {
     }
 
     fn parse(entry: &str) -> Option<Self> {
-        let (scheme, host) = match entry {
-            "*" => return Some(Self::Any),
-            "localhost" => return Some(Self::Localhost),
-            _ => entry.split_once("://")?,
-        };
-        // Browsers leave out the default port.
-        let host = match (scheme, host.rsplit_once(':')) {
-            ("http", Some((host, "80"))) | ("https", Some((host, "443"))) => host,
-            _ => host,
-        };
-        let is_plain = |text: &str| {
-            !text.is_empty()
-                && text
-                    .bytes()
-                    .all(|byte| byte.is_ascii_alphanumeric() || b"-._:[]".contains(&byte))
-        };
-        let parent = host.strip_prefix("*.");
-        (is_plain(scheme) && is_plain(parent.unwrap_or(host))).then(|| match parent {
-            Some(parent) => Self::Subdomains(format!("{scheme}://"), format!(".{parent}")),
-            None => Self::Origin(format!("{scheme}://{host}")),
-        })
+        match entry {
+            "*" => Some(Self::Any),
+            "localhost" => Some(Self::Localhost),
+            _ => match entry.split_once("://*.") {
+                Some((scheme, parent)) => format!("{scheme}://{parent}").parse().ok().map(Self::Subdomains),
+                None => entry.parse().ok().map(Self::Origin),
+            },
+        }
     }
 
     fn matches(&self, origin: &str) -> bool {
-        match self {
-            Self::Any => true,
-            Self::Localhost => is_loopback(origin),
-            Self::Origin(allowed) => origin == allowed,
-            Self::Subdomains(scheme, parent) => origin.starts_with(scheme) && origin.ends_with(parent),
+        match (self, origin.parse::<Origin>()) {
+            (Self::Any, _) => true,
+            // Sandboxed pages and local files send the origin `null`.
+            (_, Err(_)) => false,
+            (Self::Localhost, Ok(page)) => page.is_loopback(),
+            (Self::Origin(allowed), Ok(page)) => page == *allowed,
+            (Self::Subdomains(parent), Ok(page)) => {
+                page.scheme() == parent.scheme()
+                    && page.authority().ends_with(&format!(".{}", parent.authority()))
+            }
         }
     }
 }
 
-fn authority(url: &str) -> &str {
-    url.split('/').nth(2).unwrap_or_default()
-}
-
-fn host(url: &str) -> &str {
-    let host = match authority(url).strip_prefix('[') {
-        Some(ipv6) => ipv6.split(']').next(),
-        None => authority(url).split(':').next(),
-    };
-    host.unwrap_or_default()
-}
-
-fn is_loopback(url: &str) -> bool {
-    host(url).rsplit('.').next() == Some("localhost")
-        || host(url)
-            .parse::<IpAddr>()
-            .is_ok_and(|address| address.is_loopback())
+/// Returns whether `url` is valid and leads to this machine.
+fn leads_to_this_machine(url: &str) -> bool {
+    Origin::of(url).is_ok_and(|origin| origin.is_loopback())
 }
 
 #[cfg(test)]
@@ -308,11 +291,24 @@ mod tests {
     // API-285
     #[test]
     fn by_default_any_page_may_call_a_public_deployment_and_only_local_pages_a_local_one() {
-        for origin in ["https://app.example", "http://localhost.example", "null"] {
+        for origin in [
+            "https://app.example",
+            "http://localhost.example",
+            "http://a.localhost",
+            "null",
+        ] {
             assert_eq!(code(&[OPEN], PUBLIC, Some(origin), ""), Code::Ok);
             assert_eq!(code(&[OPEN], LOCAL, Some(origin), ""), Code::PermissionDenied);
         }
         assert_eq!(code(&[], LOCAL, Some("http://localhost:5173"), ""), Code::Ok);
+    }
+
+    #[test]
+    fn a_certificate_for_a_local_name_does_not_open_the_deployment_to_other_pages() {
+        for url in ["https://localhost/a", "https://a.localhost/a"] {
+            let refusal = code(&[OPEN], url, Some("https://evil.example"), "127.0.0.1");
+            assert_eq!(refusal, Code::PermissionDenied, "{url}");
+        }
     }
 
     #[test]
@@ -321,12 +317,13 @@ mod tests {
             OPEN,
             (
                 "CONCLAVE_ALLOWED_ORIGINS",
-                "https://App.example:443, https://*.team.example",
+                "https://App.example:443, https://*.team.example, capacitor://localhost",
             ),
         ];
         for origin in [
             "https://app.example",
             "https://a.b.team.example",
+            "capacitor://localhost",
             "https://talk.example",
         ] {
             assert_eq!(code(&variables, PUBLIC, Some(origin), ""), Code::Ok, "{origin}");
@@ -337,6 +334,7 @@ mod tests {
             "https://app.example:8443",
             "https://app.example.evil",
             "https://steam.example",
+            "https://a.team.example:8443",
             "http://a.team.example",
             "http://localhost",
             "null",

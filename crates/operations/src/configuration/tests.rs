@@ -389,18 +389,13 @@ fn a_public_address_gets_a_warning_only_while_credentials_are_off() {
         ("CONCLAVE_AUTH_API_KEY_app", API_KEY),
     ])
     .expect("usable");
-    for host in [
-        "localhost",
-        "app.localhost:8787",
-        "127.0.0.2:8787",
-        "[::1]",
-        "[::1]:8787",
-    ] {
+    for host in ["localhost", "127.0.0.2:8787", "[::1]", "[::1]:8787"] {
         assert_eq!(warning_at(&open, &format!("http://{host}/a")), None, "{host}");
     }
     for host in [
         "talk.example",
         "localhost.example",
+        "app.localhost:8787",
         "127.0.0.1.example",
         "10.0.0.1:80",
         "[2001:db8::1]",

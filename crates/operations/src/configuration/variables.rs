@@ -121,7 +121,7 @@ impl SettingsBuilder {
             return self.backend.rates.set(rate, value);
         }
         if let Some(chain_id) = ChainRoutes::chain_of_key(own_name) {
-            return self.backend.chains.set(chain_id, value).map_err(str::to_owned);
+            return self.backend.chains.set(chain_id, value);
         }
         self.set_limit(own_name, value)
     }

@@ -7,10 +7,11 @@
 use std::{cell::RefCell, collections::HashMap, fmt, future::Future, pin::pin};
 
 use crate::{
-    chain_routes::{ChainRoutes, RpcUrl},
+    chain_routes::ChainRoutes,
     chains::{BlockChoice, ChainCost, ChainQuestion, ChainVerdict, Chains, Unavailable},
 };
 use conclave_identity::{AccountId, WalletQuestion, WalletVerdict};
+use conclave_url::HttpUrl;
 use futures_util::{
     StreamExt as _, TryStreamExt as _,
     future::{Either, LocalBoxFuture, select},
@@ -56,7 +57,7 @@ pub trait Transport: fmt::Debug + 'static {
     /// [`TransportError`].
     async fn post(
         &self,
-        url: &RpcUrl,
+        url: &HttpUrl,
         body: Vec<u8>,
         answer_bytes_max: usize,
         deadline_ms: u32,
@@ -243,7 +244,7 @@ impl<T: Transport> EvmChains<T> {
     /// Whether the account accepts the signature in the state of the block.
     async fn ask(
         &self,
-        url: &RpcUrl,
+        url: &HttpUrl,
         ask: Ask<'_>,
         header: Header,
         deadline_ms: u32,
@@ -272,7 +273,7 @@ impl<T: Transport> EvmChains<T> {
         }
     }
 
-    fn route(&self, chain_id: u64) -> Result<&RpcUrl, Unavailable> {
+    fn route(&self, chain_id: u64) -> Result<&HttpUrl, Unavailable> {
         self.routes
             .get(chain_id)
             .ok_or_else(|| Unavailable::no_route(chain_id))

@@ -3,11 +3,12 @@
 use std::{cell::RefCell, future::pending, rc::Rc};
 
 use crate::{
-    chain_routes::{ChainRoutes, RpcUrl},
+    chain_routes::ChainRoutes,
     chains::{BlockChoice, ChainCost, ChainQuestion, ChainVerdict, Chains, Unavailable},
 };
 use bytes::Bytes;
 use conclave_identity::{AccountId, WalletQuestion, WalletVerdict};
+use conclave_url::HttpUrl;
 use futures_util::FutureExt as _;
 use serde_json::{Value, json};
 
@@ -94,7 +95,7 @@ impl Node {
 impl Transport for Node {
     async fn post(
         &self,
-        _url: &RpcUrl,
+        _url: &HttpUrl,
         body: Vec<u8>,
         _answer_bytes_max: usize,
         _deadline_ms: u32,

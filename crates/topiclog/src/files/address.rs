@@ -1,8 +1,9 @@
 //! The address of a file: the base URL, a slash, and the file's SHA-256 in lower-case hexadecimal (ATCH-010).
 
-use std::{fmt, net::IpAddr, str::FromStr};
+use std::{fmt, str::FromStr};
 
 use bytes::Bytes;
+use conclave_url::{HttpUrl, Origin, UrlError};
 
 /// The path below which the Worker serves files.
 const PATH: &str = "/files";
@@ -41,29 +42,33 @@ impl fmt::Display for Digest {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BaseUrl(String);
 
-/// Why a text is no [`BaseUrl`]. Each message is worded to follow the name of a variable.
+/// The reason that a [`BaseUrl`] was rejected. Each message is worded to follow the name of a variable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BaseUrlError {
-    /// The scheme is not allowed for this host.
-    #[error("is neither an https URL, nor an http URL of this machine")]
-    Scheme,
-    /// The host is missing or malformed, or the port is not 1 to 65535.
-    #[error("has an invalid host or port, or a user")]
-    Authority,
-    /// The path would not stay as it is written.
-    #[error("has a query, a fragment, an escape, an empty or dot segment, or a final slash")]
+    /// The text is not a valid `http` or `https` URL.
+    #[error(transparent)]
+    Url(#[from] UrlError),
+    /// The URL uses plain `http`, and its host is not this machine.
+    #[error("must use https, unless its host is localhost or a loopback address")]
+    NotHttps,
+    /// Clients would normalise the path, or could not append a file's name to it.
+    #[error("must not have a query, percent-encoding, an empty or dot segment, or a trailing slash")]
     Path,
 }
 
 impl BaseUrl {
-    /// The base URL for a client that has called the absolute `url`. A proxy may have ended TLS, so every host except
-    /// this machine gets `https`.
+    /// Derives the base URL from the absolute `url` of a client's request.
+    ///
+    /// A proxy may have terminated TLS, so the result uses `https` for every host except this machine.
     #[must_use]
     pub fn of_request(url: &str) -> Option<Self> {
-        let (scheme, rest) = url.split_once("://")?;
-        let authority = rest.split('/').next()?;
-        let with = |scheme: &str| format!("{scheme}://{authority}{PATH}").parse().ok();
-        with(scheme).or_else(|| with("https"))
+        let origin = Origin::of(url).ok()?;
+        let scheme = if origin.is_loopback() {
+            origin.scheme()
+        } else {
+            "https"
+        };
+        format!("{scheme}://{}{PATH}", origin.authority()).parse().ok()
     }
 }
 
@@ -71,13 +76,11 @@ impl FromStr for BaseUrl {
     type Err = BaseUrlError;
 
     fn from_str(text: &str) -> Result<Self, BaseUrlError> {
-        let (scheme, rest) = text.split_once("://").ok_or(BaseUrlError::Scheme)?;
-        let mut segments = rest.split('/');
-        let is_local = is_loopback(segments.next().unwrap_or_default()).ok_or(BaseUrlError::Authority)?;
-        if !matches!((scheme, is_local), ("https", _) | ("http", true)) {
-            return Err(BaseUrlError::Scheme);
+        let url = HttpUrl::parse_verbatim(text)?;
+        if !url.origin().is_https() && !url.origin().is_loopback() {
+            return Err(BaseUrlError::NotHttps);
         }
-        if !segments.all(|segment| is_unreserved(segment) && segment != "." && segment != "..") {
+        if !is_plain_path(url.after_origin()) {
             return Err(BaseUrlError::Path);
         }
         Ok(Self(text.to_owned()))
@@ -90,24 +93,12 @@ impl fmt::Display for BaseUrl {
     }
 }
 
-fn is_unreserved(text: &str) -> bool {
-    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~".contains(&byte);
-    !text.is_empty() && text.bytes().all(is_plain)
-}
-
-/// Whether a host, with an optional port, is this machine. `None` if either is malformed.
-fn is_loopback(authority: &str) -> Option<bool> {
-    let host = match authority.rsplit_once(':').filter(|_| !authority.ends_with(']')) {
-        Some((host, port)) => {
-            let is_port = is_unreserved(port) && port.parse::<u16>().is_ok_and(|port| port > 0);
-            is_port.then_some(host)?
-        }
-        None => authority,
-    };
-    if let Some(bracketed) = host.strip_prefix('[') {
-        let address: IpAddr = bracketed.strip_suffix(']')?.parse().ok()?;
-        return address.is_ipv6().then_some(address.is_loopback());
+/// Returns whether `path` is empty, or consists of segments that have only the unreserved characters of RFC 3986.
+fn is_plain_path(path: &str) -> bool {
+    let is_unreserved = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~".contains(&byte);
+    let is_plain = |segment: &str| !matches!(segment, "" | "." | "..") && segment.bytes().all(is_unreserved);
+    match path.strip_prefix('/') {
+        Some(segments) => segments.split('/').all(is_plain),
+        None => path.is_empty(),
     }
-    let is_local = host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback());
-    is_unreserved(host).then_some(is_local)
 }

@@ -32,7 +32,7 @@ pub fn run(data: &[u8]) {
     let _ = inline_key::parse(text);
     if let Ok(url) = JwksUrl::parse(text) {
         assert_eq!(url.expose(), text);
-        assert!(text.contains(url.host()));
+        assert!(text.to_ascii_lowercase().contains(&url.host()));
     }
     if let Some(trace) = TraceId::of_traceparent(text) {
         assert!(trace.as_str().len() == 32 && text.contains(trace.as_str()));

@@ -2,7 +2,8 @@
 
 use conclave_envelope::Topic;
 use conclave_identity::{AccountId, EthereumAddress, Handle, LookupKey};
-use conclave_topiclog::chain_routes::{ChainRoutes, RpcUrl};
+use conclave_topiclog::chain_routes::ChainRoutes;
+use conclave_url::HttpUrl;
 
 /// Checks that parsed values format to the input again, in lower case if they are case-insensitive.
 pub fn run(data: &[u8]) {
@@ -27,7 +28,7 @@ pub fn run(data: &[u8]) {
         let _ = LookupKey::parse(text, kind);
     }
     let _ = Topic::from_inbox_id(text);
-    if let Ok(url) = RpcUrl::parse(text) {
+    if let Ok(url) = HttpUrl::parse_verbatim(text) {
         assert_eq!(url.expose(), text);
     }
     if let Some(chain) = ChainRoutes::chain_of_key(text) {

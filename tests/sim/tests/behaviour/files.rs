@@ -14,6 +14,7 @@ use conclave_topiclog::{
     files::{BaseUrl, BaseUrlError, Digest, FILE_BYTES_MAX, FileSettings},
     platform::ObjectName,
 };
+use conclave_url::UrlError;
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 
@@ -200,12 +201,14 @@ fn the_base_url_is_one_that_clients_accept() {
         ("https://talk.example/a/files", Ok(())),
         ("http://localhost:8787", Ok(())),
         ("http://[::1]/files", Ok(())),
-        ("http://talk.example/files", Err(BaseUrlError::Scheme)),
-        ("https://me@talk.example", Err(BaseUrlError::Authority)),
-        ("https://talk.example:0", Err(BaseUrlError::Authority)),
+        ("http://talk.example/files", Err(BaseUrlError::NotHttps)),
+        ("http://a.localhost/files", Err(BaseUrlError::NotHttps)),
+        ("https://me@talk.example", Err(UrlError::Credentials.into())),
+        ("https://talk.example:0", Err(UrlError::Authority.into())),
         ("https://talk.example/files/", Err(BaseUrlError::Path)),
         ("https://talk.example/../files", Err(BaseUrlError::Path)),
         ("https://talk.example/files?a", Err(BaseUrlError::Path)),
+        ("https://talk.example?a", Err(BaseUrlError::Path)),
     ] {
         assert_eq!(url.parse::<BaseUrl>().map(drop), expected, "{url}");
     }
