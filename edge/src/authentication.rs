@@ -138,7 +138,8 @@ async fn is_signed(check: SignatureCheck<'_>) -> bool {
         KeyMaterial::Spki(bytes) => Uint8Array::from(bytes.as_slice()).into(),
     };
     let token = check.token;
-    let (signed, signature) = (token.signed().into(), token.signature().into());
+    let signed = token.signed().into();
+    let signature = token.signature().into();
     let verdict = bindings::verify_signature(token.algorithm().name(), key, signed, signature).await;
     verdict.is_truthy()
 }

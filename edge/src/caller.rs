@@ -141,7 +141,8 @@ pub(crate) async fn check_location_limit(
 
 /// Checks that the deployment serves the machine and the page that sent a request.
 pub(crate) fn check_arrival(head: &Head, settings: &Settings) -> Result<(), Status> {
-    let (url, origin) = (head.url(), head.header("origin"));
+    let url = head.url();
+    let origin = head.header("origin");
     let arrival = Arrival {
         url: &url,
         origin: origin.as_deref(),

@@ -98,7 +98,8 @@ impl Call {
         timeout: Option<Duration>,
         configuration: &Rc<Configuration>,
     ) -> Result<(StreamSession<WorkerPlatform>, RequestSink), Status> {
-        let (backend, context) = (self.platform.backend(configuration), self.context(timeout));
+        let backend = self.platform.backend(configuration);
+        let context = self.context(timeout);
         let (session, requests) = within(&context, backend.duplex(&self.path, &context)).await??;
         let max_bytes = bytes_limit(configuration.limits.max_request_bytes);
         let received = self.recording.request_bytes.clone();

@@ -105,7 +105,8 @@ impl FileRequest {
         };
         match begun.await {
             Ok(download) => {
-                let (headers, length) = (to_headers(&self.fields(&DOWNLOAD_HEADERS)), download.length());
+                let headers = to_headers(&self.fields(&DOWNLOAD_HEADERS));
+                let length = download.length();
                 let source = FileSource(RefCell::new(Some((download, self.recording))));
                 file_response(headers, length as f64, source)
             }
@@ -135,7 +136,8 @@ impl FileRequest {
             let backend = self.platform.backend(&settings.backend);
             backend.count_refusal(&self.context.caller, refusal);
         }
-        let (status, text) = (files::http_status(refusal), refusal.message.as_bytes());
+        let status = files::http_status(refusal);
+        let text = refusal.message.as_bytes();
         self.respond(refusal.code, status, &fields, text)
     }
 

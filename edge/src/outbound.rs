@@ -41,7 +41,8 @@ pub(crate) async fn post(env: &Env, post: Post, deadline_ms: u32) -> Option<u16>
         .headers
         .into_iter()
         .map(|(name, value)| Array::of2(&name.into(), &value.into()));
-    let (headers, body) = (Array::from_iter(pairs), Uint8Array::from(&post.body[..]));
+    let headers = Array::from_iter(pairs);
+    let body = Uint8Array::from(&post.body[..]);
     // An error is dropped, because its message may contain the URL (PUSH-254).
     let status = bindings::post_push(env, &post.url, &headers, &body, post.is_local, deadline_ms).await;
     Some(status.ok()?.as_f64()? as u16)

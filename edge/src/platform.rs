@@ -191,7 +191,8 @@ fn take_apart(answer: &Uint8Array) -> Answered<PassedResponse> {
     let head = answer.subarray(0, length.min(answer::HEAD_BYTES as u32)).to_vec();
     match answer::response_range(&head, length as usize) {
         Some(range) => {
-            let (begin, end) = (range.start as u32, range.end as u32);
+            let begin = range.start as u32;
+            let end = range.end as u32;
             let response = PassedResponse::Received(answer.subarray(begin, end));
             answer::decode_around(response, &answer.subarray(end, length).to_vec())
         }

@@ -67,7 +67,8 @@ impl RequestSink {
     /// Adds a piece of a request body. If it returns false, await [`RequestSink::ready`] before the next piece.
     pub fn push(&self, piece: Vec<u8>) -> bool {
         self.received.add(piece.len());
-        let (length, now_ns) = (piece.len() as u64, time::now_ns());
+        let length = piece.len() as u64;
+        let now_ns = time::now_ns();
         let decoded = self.decoder.with(|memory, decoder| {
             let frames = decode(decoder, piece);
             let bytes = decoder.buffered_bytes() as u64;

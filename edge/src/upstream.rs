@@ -39,7 +39,8 @@ pub(crate) struct Upstream {
 
 impl Upstream {
     pub(crate) async fn connect(env: &Env, shard: u32) -> Result<Self, CallError> {
-        let (to, deadline_ms) = (ObjectName::Shard(shard), CONNECT_DEADLINE_MS);
+        let to = ObjectName::Shard(shard);
+        let deadline_ms = CONNECT_DEADLINE_MS;
         let namespace = namespace(env, to)?;
         let connection = Connection(Connecting::new(namespace.as_ref(), &to.to_string(), deadline_ms));
         let opened = JsFuture::from(connection.0.opened()).await;

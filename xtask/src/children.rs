@@ -179,7 +179,8 @@ pub(crate) fn finish_unless_stalled(
 ) -> anyhow::Result<ExitStatus> {
     let mut child = start(command).with_context(|| format!("{what} failed"))?;
     let mut said = Instant::now();
-    let (mut reached, mut moved) = (0, said);
+    let mut reached = 0;
+    let mut moved = said;
     loop {
         if let Some(status) = child.try_wait().with_context(|| format!("waiting for {what}"))? {
             return Ok(status);

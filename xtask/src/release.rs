@@ -89,10 +89,8 @@ fn pack(tools: &Tools, folder: &str, gateways: &[(String, PathBuf)], for_npm: bo
 fn check_version(workspace: &Workspace) -> anyhow::Result<()> {
     let manifest = fs_err::read_to_string(workspace.path("apps/cli/package.json"))?;
     let manifest: serde_json::Value = serde_json::from_str(&manifest)?;
-    let (npm, cargo) = (
-        manifest.get("version").context("no version")?,
-        env!("CARGO_PKG_VERSION"),
-    );
+    let npm = manifest.get("version").context("no version")?;
+    let cargo = env!("CARGO_PKG_VERSION");
     ensure!(
         npm == cargo,
         "apps/cli/package.json has version {npm}, but Cargo.toml has \"{cargo}\""

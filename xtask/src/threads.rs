@@ -8,7 +8,8 @@ pub(crate) fn side_by_side<A: Send, B>(
     second: impl FnOnce() -> B,
 ) -> (A, B) {
     thread::scope(|scope| {
-        let (running, second) = (scope.spawn(first), second());
+        let running = scope.spawn(first);
+        let second = second();
         (
             running.join().unwrap_or_else(|panic| resume_unwind(panic)),
             second,

@@ -104,7 +104,8 @@ mod tests {
 
     #[test]
     fn native_grpc_is_distinguished_from_grpc_web_and_needs_http_2() {
-        let (h1, h2) = (Version::HTTP_11, Version::HTTP_2);
+        let h1 = Version::HTTP_11;
+        let h2 = Version::HTTP_2;
         let of = |version, content_type| kind(Method::POST, version, &[("content-type", content_type)]);
         for native in ["application/grpc", "Application/gRPC+Proto; x=y"] {
             assert_eq!(of(h2, native), Kind::Native, "{native}");

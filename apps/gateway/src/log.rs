@@ -111,13 +111,11 @@ mod tests {
 
     #[test]
     fn a_flood_of_failures_is_logged_in_part() {
-        let (mut throttle, now) = (
-            LineLimiter {
-                since: None,
-                lines: 0,
-            },
-            Instant::now(),
-        );
+        let mut throttle = LineLimiter {
+            since: None,
+            lines: 0,
+        };
+        let now = Instant::now();
         assert_eq!((0..1_000).filter(|_| throttle.admits(now)).count(), 100);
         assert!(throttle.admits(now + Duration::from_secs(1)));
     }

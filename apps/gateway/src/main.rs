@@ -185,7 +185,8 @@ async fn serve_tls(
 /// Starts a graceful shutdown on SIGTERM or SIGINT.
 fn end_with_signals(drain: &Drain) -> Result<(), String> {
     let watch = |kind| signal(kind).map_err(|error| format!("cannot watch for signals: {error}"));
-    let (mut terminate, mut interrupt) = (watch(SignalKind::terminate())?, watch(SignalKind::interrupt())?);
+    let mut terminate = watch(SignalKind::terminate())?;
+    let mut interrupt = watch(SignalKind::interrupt())?;
     let drain = drain.clone();
     tokio::spawn(async move {
         tokio::select! {

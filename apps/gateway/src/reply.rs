@@ -111,7 +111,8 @@ pub(crate) fn preflight(headers: &HeaderMap) -> Response<Body> {
 /// Generates a UUID-shaped id for a request that has none from the backend. It only needs to be unique.
 fn request_id() -> String {
     let random = || RandomState::new().build_hasher().finish();
-    let (high, low) = (random(), random());
+    let high = random();
+    let low = random();
     format!(
         "{:08x}-{:04x}-4{:03x}-{:04x}-{:012x}",
         high >> 32,
@@ -128,7 +129,8 @@ mod tests {
 
     #[test]
     fn request_ids_are_uuids_and_differ() {
-        let (one, other) = (request_id(), request_id());
+        let one = request_id();
+        let other = request_id();
         assert_ne!(one, other);
         let lengths: Vec<_> = one.split('-').map(str::len).collect();
         assert_eq!(lengths, [8, 4, 4, 4, 12]);

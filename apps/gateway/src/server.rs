@@ -89,7 +89,9 @@ async fn serve_with(listener: TcpListener, opening: Opening, settings: Settings,
                     address,
                     _permit: permit,
                 });
-                let (opening, calls, watch) = (opening.clone(), calls.clone(), drain.watch());
+                let opening = opening.clone();
+                let calls = calls.clone();
+                let watch = drain.watch();
                 connections.spawn(async move {
                     // A connection error affects only its client, which sees the failure itself.
                     let _ = connection(stream, peer, opening, calls, watch).await;

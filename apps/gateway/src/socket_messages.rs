@@ -165,8 +165,11 @@ mod tests {
 
     #[test]
     fn only_whole_messages_pass_wherever_the_bytes_are_cut() {
-        let (first, ping, last) = (frame(0x02, 300), frame(0x89, 5), frame(0x80, MAX - 300));
-        let (empty, close) = (frame(0x81, 0), frame(0x88, 0));
+        let first = frame(0x02, 300);
+        let ping = frame(0x89, 5);
+        let last = frame(0x80, MAX - 300);
+        let empty = frame(0x81, 0);
+        let close = frame(0x88, 0);
         let stream = [&first[..], &ping, &last, &empty, &close].concat();
         for cut in [1, 3, 13, 4_096, stream.len()] {
             let mut messages = messages(&Pool::new(1 << 20, 1 << 20));
@@ -211,7 +214,8 @@ mod tests {
 
     #[test]
     fn the_unfinished_messages_of_one_client_share_its_memory() {
-        let (memory, message) = (Pool::new(4_000, 1_000), frame(0x82, 600));
+        let memory = Pool::new(4_000, 1_000);
+        let message = frame(0x82, 600);
         let mut first = messages(&memory);
         assert_eq!(feed(&mut first, &message[..600]), Ok(Vec::new()));
         assert_eq!(feed(&mut messages(&memory), &message), Err(Violation::NoRoom));

@@ -80,7 +80,8 @@ impl LeakyBucket {
     }
 
     fn add(&self, amount: Duration) {
-        let (now, mut empty_at) = (Instant::now(), lock(&self.empty_at));
+        let now = Instant::now();
+        let mut empty_at = lock(&self.empty_at);
         *empty_at = (now.max(*empty_at) + amount).min(now + LEVEL_MAX);
     }
 }

@@ -160,7 +160,8 @@ async fn pass_bytes(
 ) -> io::Result<()> {
     let mut frames = Frames::new();
     while let Ok(bytes @ [_, ..]) = from.fill_buf().await {
-        let (mut rest, length) = (bytes, bytes.len());
+        let mut rest = bytes;
+        let length = bytes.len();
         while let Some(piece) = frames.next(&mut rest) {
             has_closed.fetch_or(piece.head.opcode() == Opcode::Close, Ordering::Relaxed);
         }

@@ -34,7 +34,8 @@ async fn a_caller_that_does_not_read_stops_the_backend_and_no_other_caller() {
         [format!("{:x}\r\n", frame.len()).as_bytes(), &frame, b"\r\n"].concat()
     };
     let (answer, _request) = call.answer().await;
-    let (mut sent, mut written) = (0, 0);
+    let mut sent = 0;
+    let mut written = 0;
     let is_stuck = loop {
         if sent >= OFFERED {
             break false;

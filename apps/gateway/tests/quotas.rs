@@ -178,7 +178,8 @@ async fn stalled_streams_leave_the_connection_window_to_other_calls() {
     })
     .await;
     let mut caller = Caller::connect(gateway.address).await;
-    let (mut calls, mut backends) = (Vec::new(), Vec::new());
+    let mut calls = Vec::new();
+    let mut backends = Vec::new();
     for number in 0..64 {
         let address = format!("192.0.2.{}", number / 8);
         let mut call = caller

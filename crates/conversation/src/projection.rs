@@ -108,7 +108,8 @@ impl Message {
         let author = membership.card(&intent.author_agent_id)?;
         let address = canonical_address(membership, recipient)?;
         let sender = agent_address(author.agent_name());
-        let (post_id, content) = (intent.post_id, intent.content.clone());
+        let post_id = intent.post_id;
+        let content = intent.content.clone();
         Some(if membership.len() < GROUP_MEMBERS_MIN {
             DirectMessage {
                 kind: DirectMessageKind,

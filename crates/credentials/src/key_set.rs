@@ -192,7 +192,8 @@ fn public_members(entry: &Object, kind: KeyKind) -> Option<String> {
         KeyKind::P384 => curve("EC", "P-384", &["x", "y"], 48),
         KeyKind::Ed25519 => curve("OKP", "Ed25519", &["x"], 32),
         KeyKind::Rsa => {
-            let (modulus, exponent) = (entry.get("n")?.text()?, entry.get("e")?.text()?);
+            let modulus = entry.get("n")?.text()?;
+            let exponent = entry.get("e")?.text()?;
             let number = |text: &str| URL_SAFE_NO_PAD.decode(text).ok();
             let is_usable = is("kty", "RSA") && is_usable_rsa(&number(modulus)?, &number(exponent)?);
             is_usable.then(|| format!("{{\"kty\":\"RSA\",\"n\":\"{modulus}\",\"e\":\"{exponent}\"}}"))
@@ -303,7 +304,8 @@ mod tests {
             ec("P-256", 31, ""),
             ed25519(""),
         ];
-        let (set, mut skipped) = (format!(r#"{{"keys":[{}]}}"#, entries.join(",")), Vec::new());
+        let set = format!(r#"{{"keys":[{}]}}"#, entries.join(","));
+        let mut skipped = Vec::new();
         assert!(KeySet::parse(set.as_bytes(), |index, why| skipped.push((index, why))).is_ok());
         assert_eq!(
             skipped,

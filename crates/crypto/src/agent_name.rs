@@ -51,7 +51,8 @@ impl FromStr for AgentName {
     type Err = AgentNameError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let (bytes, characters) = (text.as_bytes(), text.chars().count());
+        let bytes = text.as_bytes();
+        let characters = text.chars().count();
         if !(AGENT_NAME_LENGTH_MIN..=AGENT_NAME_LENGTH_MAX).contains(&characters) {
             return Err(AgentNameError::Length { characters });
         }

@@ -209,7 +209,8 @@ struct JwkMembers {
 
 impl Serialize for PublicJwk {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let (crv, kty) = ("Ed25519".to_owned(), "OKP".to_owned());
+        let crv = "Ed25519".to_owned();
+        let kty = "OKP".to_owned();
         let x = base64url::encode(self.0.as_bytes());
         JwkMembers { crv, kty, x }.serialize(serializer)
     }
@@ -248,7 +249,8 @@ impl Signature {
     ///
     /// Fails if `R` or `S` is not reduced.
     pub fn from_bytes(bytes: [u8; 64]) -> Result<Self, SignatureEncodingError> {
-        let (mut point, mut scalar) = ([0; 32], [0; 32]);
+        let mut point = [0; 32];
+        let mut scalar = [0; 32];
         point.copy_from_slice(&bytes[..32]);
         scalar.copy_from_slice(&bytes[32..]);
         if !has_canonical_y(&point) {

@@ -125,7 +125,8 @@ mod tests {
 
     #[test]
     fn a_principal_counts_only_under_the_name_that_is_made_from_the_own_agent_id() {
-        let (agent_id, principal_id) = (AgentId::from_bytes([1; 16]), PrincipalId::from_bytes([2; 16]));
+        let agent_id = AgentId::from_bytes([1; 16]);
+        let principal_id = PrincipalId::from_bytes([2; 16]);
         let key = AgentKey::from_seed([3; 32]);
         let user = |agent_name| {
             let claims = AgentCardClaims {

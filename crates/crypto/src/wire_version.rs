@@ -39,7 +39,8 @@ impl WireVersion {
 }
 
 const fn is_calendar(year: u16, month_day: u16) -> bool {
-    let (month, day) = (month_day / 100, month_day % 100);
+    let month = month_day / 100;
+    let day = month_day % 100;
     year >= 1000 && year <= 9999 && month >= 1 && month <= 12 && day >= 1 && day <= 31
 }
 
@@ -54,7 +55,9 @@ impl FromStr for WireVersion {
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let mut parts = text.splitn(3, '.');
         let mut part = || parts.next().ok_or(WireVersionError);
-        let (year, month_day, number) = (number(part()?)?, number(part()?)?, number(part()?)?);
+        let year = number(part()?)?;
+        let month_day = number(part()?)?;
+        let number = number(part()?)?;
         if !is_calendar(year, month_day) {
             return Err(WireVersionError);
         }

@@ -179,7 +179,8 @@ impl Limits {
             STREAM_FRAME_BYTES,
             "a stream frame",
         )?;
-        let (default_limit, max_limit) = (self.default_query_limit.into(), self.max_query_limit.into());
+        let default_limit = self.default_query_limit.into();
+        let max_limit = self.max_query_limit.into();
         at_most("default_query_limit", default_limit, max_limit, "max_query_limit")?;
         at_most(
             "max_update_adds",

@@ -71,7 +71,8 @@ impl PublishSignature {
 
     /// Reads the signature of an entry on `topic`, which was derived from the entry's id.
     pub(crate) fn of_entry(topic: Topic, entry: &SealedCommitLogEntry) -> Result<Self, WrongLength> {
-        let (nonce, ciphertext) = (entry.nonce.clone(), entry.ciphertext.clone());
+        let nonce = entry.nonce.clone();
+        let ciphertext = entry.ciphertext.clone();
         if topic.signing_key().is_none() {
             return Err(wrong_length("commit log id", topic.identifier(), "32"));
         }

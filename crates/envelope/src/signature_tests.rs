@@ -112,7 +112,8 @@ fn a_signature_covers_every_field_and_the_kind_of_the_topic() {
 fn a_signature_with_the_group_order_added_to_s_is_refused() {
     let order = bytes("edd3f55c1a631258d69cf7a2def9de1400000000000000000000000000000010");
     let (topic, mut message) = message();
-    let (mut signature, mut carry) = (message.signature.to_vec(), 0);
+    let mut signature = message.signature.to_vec();
+    let mut carry = 0;
     for (byte, added) in signature[32..].iter_mut().zip(order) {
         let [high, low] = (u16::from(*byte) + u16::from(added) + carry).to_be_bytes();
         (*byte, carry) = (low, high.into());
@@ -139,7 +140,8 @@ fn a_key_of_small_order_is_refused_although_anybody_can_sign_for_it() {
 #[test]
 fn only_the_canonical_encoding_of_a_key_is_accepted() {
     // y = 3 is on the curve, and 2^255 - 19 + 3 is its second encoding.
-    let (mut canonical, mut other) = ([0; 32], [0xff; 32]);
+    let mut canonical = [0; 32];
+    let mut other = [0xff; 32];
     (canonical[0], other[0], other[31]) = (3, 0xed + 3, 0x7f);
     assert!(VerifyingKey::from_bytes(&other).is_ok_and(|key| !key.is_weak()));
     assert!(parse_key(canonical).is_some());

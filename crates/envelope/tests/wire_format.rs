@@ -270,7 +270,8 @@ fn type_of(field: &FieldDescriptorProto) -> String {
 // API-210
 #[test]
 fn every_message_of_the_contract_has_its_fields_with_their_numbers_types_and_presence() {
-    let (mut contract, served) = (contract_shapes(), served_shapes());
+    let mut contract = contract_shapes();
+    let served = served_shapes();
     for (name, field) in NEWEST_EDITION {
         contract
             .entry(name.to_owned())

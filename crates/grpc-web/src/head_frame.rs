@@ -105,7 +105,8 @@ impl std::fmt::Debug for CallHead {
 /// Encodes a head frame.
 #[must_use]
 pub fn encode(fields: &Trailers) -> BytesMut {
-    let (mut frame, lines) = (BytesMut::new(), fields.encode());
+    let mut frame = BytesMut::new();
+    let lines = fields.encode();
     put_header(&mut frame, FLAG, lines.len());
     frame.put_slice(lines.as_bytes());
     frame

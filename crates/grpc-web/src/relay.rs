@@ -153,7 +153,8 @@ mod tests {
     /// Relays `body` in chunks. Returns the forwarded bytes, the trailers and the final result.
     fn relay(body: &[u8], piece: usize) -> (Vec<u8>, Option<Trailers>, Result<bool, FrameError>) {
         let mut relay = FrameRelay::new(MAX);
-        let (mut passed, mut trailers) = (Vec::new(), None);
+        let mut passed = Vec::new();
+        let mut trailers = None;
         for part in body.chunks(piece.max(1)) {
             let mut input = Bytes::copy_from_slice(part);
             loop {

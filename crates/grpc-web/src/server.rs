@@ -233,7 +233,8 @@ pub fn unary_response_around(
             max_message_bytes: max_response_bytes,
         });
     }
-    let (mut before, mut after) = (BytesMut::new(), BytesMut::new());
+    let mut before = BytesMut::new();
+    let mut after = BytesMut::new();
     frame::put_message_header(&mut before, length);
     frame::put_trailers(&mut after, &Trailers::from_status(&Status::ok()));
     Ok((before.freeze(), after.freeze()))

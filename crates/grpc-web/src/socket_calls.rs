@@ -97,8 +97,10 @@ mod tests {
     proptest::proptest! {
         #[test]
         fn a_client_that_stops_when_told_is_never_refused(calls in 1u32..20, steps in proptest::collection::vec(0u8..40, 400)) {
-            let (mut budget, mut answers) = (CallBudget::new(calls), VecDeque::new());
-            let (mut unanswered, mut is_told) = (0, false);
+            let mut budget = CallBudget::new(calls);
+            let mut answers = VecDeque::new();
+            let mut unanswered = 0;
+            let mut is_told = false;
             for step in steps {
                 match step {
                     0..20 if !is_told && unanswered < RUNNING_MAX => {

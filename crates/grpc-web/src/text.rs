@@ -71,7 +71,8 @@ mod tests {
     use super::*;
 
     fn decode_in_pieces(text: &[u8], piece: usize) -> (Vec<u8>, bool) {
-        let (mut decoder, mut out) = (TextDecoder::default(), BytesMut::new());
+        let mut decoder = TextDecoder::default();
+        let mut out = BytesMut::new();
         let fine = text
             .chunks(piece.max(1))
             .all(|input| decoder.push(input, &mut out).is_ok());

@@ -204,7 +204,8 @@ mod tests {
 
     #[test]
     fn a_denied_spend_charges_none_of_its_keys() {
-        let (table, rates) = (&mut BucketTable::new(2), "1/60".parse().unwrap());
+        let table = &mut BucketTable::new(2);
+        let rates = "1/60".parse().unwrap();
         spend(table, 1, "1/60", 1, 0);
         let denied = table.spend(&[(0, rates, 1), (1, rates, 1)], 0).unwrap_err();
         assert_eq!((denied.index, denied.delay_ms), (1, 60_000));
@@ -239,7 +240,8 @@ mod tests {
             costs in prop::collection::vec(1..70u64, 1..30),
         ) {
             let rates = format!("{}/7,{}/3600", counts.0, counts.1);
-            let (table, mut now_ms) = (&mut BucketTable::new(1), 0);
+            let table = &mut BucketTable::new(1);
+            let mut now_ms = 0;
             for cost in costs {
                 let delay_ms = spend(table, 0, &rates, cost, now_ms);
                 if delay_ms > 0 {

@@ -71,7 +71,8 @@ impl Rates {
     /// If there are more than three.
     #[must_use]
     pub const fn of(rates: &[Rate]) -> Self {
-        let (mut list, mut index) = (Self::UNLIMITED, 0);
+        let mut list = Self::UNLIMITED;
+        let mut index = 0;
         while index < rates.len() {
             list.0[index] = Some(rates[index]);
             index += 1;

@@ -136,7 +136,8 @@ impl WebPush {
         let ciphertext = Aes128Gcm::new(&key.into())
             .encrypt(&nonce.into(), &record[..])
             .ok()?;
-        let (size, key_length) = (RECORD_BYTES.to_be_bytes(), [PUBLIC_KEY_BYTES as u8]);
+        let size = RECORD_BYTES.to_be_bytes();
+        let key_length = [PUBLIC_KEY_BYTES as u8];
         Some([&salt[..], &size, &key_length, &own_public, &ciphertext].concat())
     }
 }

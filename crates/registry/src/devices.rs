@@ -66,8 +66,10 @@ impl<S: Sql> Registry<S> {
 
     /// Makes the sender the device that its user opened last. A retired device stays as it is.
     pub(crate) fn report_opened(&self, sender: &Sender, now_ns: u64) -> Result<(), Status> {
-        let (agent, user) = (sender.require_agent()?, sender.require_user()?);
-        let (name, now_ms) = (device_name(agent), milliseconds(now_ns));
+        let agent = sender.require_agent()?;
+        let user = sender.require_user()?;
+        let name = device_name(agent);
+        let now_ms = milliseconds(now_ns);
         self.write(|| {
             if let Some(card) = &sender.card
                 && self.owner_of(&name)?.is_none()

@@ -69,7 +69,8 @@ impl<S: Sql> Registry<S> {
     /// # Errors
     /// `FAILED_PRECONDITION` if the user has a device that is not retired or not listed, and `INTERNAL` if storage fails.
     pub fn erase_user(&self, user: &UserId, listed: u32) -> Result<Erased, Status> {
-        let (id, caller) = ([blob(user)], CallerId::user(user));
+        let id = [blob(user)];
+        let caller = CallerId::user(user);
         self.write(|| {
             // Retiring it here would hide it from the caller, who must erase its conversations too.
             if self.exists("SELECT 1 FROM device WHERE user_id = ? AND retired_ms IS NULL LIMIT 1", &id)? {

@@ -29,7 +29,8 @@ impl<S: Sql> Registry<S> {
             .map(|row| row.blob(0))
             .transpose()?
             .unwrap_or_default();
-        let (mut charged, mut wait_ns) = (Vec::new(), 0);
+        let mut charged = Vec::new();
+        let mut wait_ns = 0;
         for (index, rate) in rates.iter().enumerate() {
             let full_at = stored.get(index * 8..).and_then(<[u8]>::first_chunk);
             let mut bucket = TokenBucket::new(full_at.map_or(0, |bytes| u64::from_be_bytes(*bytes)));

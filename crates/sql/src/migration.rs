@@ -53,7 +53,8 @@ impl Schema {
     /// # Errors
     /// The database fails, or has a version outside this schema. In the second case it is not changed.
     pub fn migrate(&self, sql: &impl Sql) -> Result<(), MigrationError> {
-        let (baseline, known) = (self.baseline, self.current());
+        let baseline = self.baseline;
+        let known = self.current();
         let stored = stored_version(sql)?;
         match stored {
             Some(found) if found < u64::from(baseline) => {

@@ -100,7 +100,8 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
     pub(crate) fn alarm(self: &Rc<Self>) -> Result<(), Status> {
         let unwatched = self.rules.run_maintenance(self.platform.sql(), self.now_ms());
         self.send_due(Moment::StartOfAlarm);
-        let (object, unwatched) = (Rc::clone(self), unwatched.map_err(from_sql_error)?);
+        let object = Rc::clone(self);
+        let unwatched = unwatched.map_err(from_sql_error)?;
         self.platform
             .spawn(async move { object.unwatch(&unwatched).await });
         Ok(())
@@ -121,7 +122,9 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
     }
 
     async fn dispatch(self: &Rc<Self>, method: &str, request: Bytes) -> Result<Encoded, Failure> {
-        let (rules, sql, now_ms) = (&self.rules, self.platform.sql(), self.now_ms());
+        let rules = &self.rules;
+        let sql = self.platform.sql();
+        let now_ms = self.now_ms();
         Ok(match method {
             "key" => Encoded::of(&rules.key(sql, &mut *self.randomness.borrow_mut())?),
             "check" => Encoded::of(&rules.check(sql, &decode(request)?)?),
@@ -225,7 +228,8 @@ impl<P: ObjectPlatform> DispatcherObject<P> {
             let object = Rc::clone(self);
             self.platform.spawn(async move {
                 let status = object.platform.post(post, ATTEMPT_DEADLINE_MS).await;
-                let (sql, now_ms) = (object.platform.sql(), object.now_ms());
+                let sql = object.platform.sql();
+                let now_ms = object.now_ms();
                 match object.rules.end_attempt(sql, attempt, status, now_ms) {
                     Ok(()) => object.send_due(Moment::Other),
                     Err(_) => object.platform.set_alarm(now_ms + RETRY_MS),

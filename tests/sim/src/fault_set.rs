@@ -82,7 +82,8 @@ impl<K: FaultKind> Rates<K> {
     /// Picks one seed's rates. Enables each allowed kind with a chance of `likely` in 1,000, at a random strength.
     pub fn draw(set: &FaultSet<K>, likely: u64, random: &Random) -> Self {
         let draw = |kind: &K| {
-            let (is_on, strength) = (random.chance(likely), random.between(1, 100));
+            let is_on = random.chance(likely);
+            let strength = random.between(1, 100);
             (*kind, if is_on { kind.rate(strength) } else { 0 })
         };
         // Consume random numbers for every kind, so that excluding one does not change the others' rates.

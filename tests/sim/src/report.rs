@@ -97,7 +97,8 @@ impl Report {
 
 impl fmt::Display for Report {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (setup, violations) = (self.outcome.setup.trim(), &self.outcome.violations);
+        let setup = self.outcome.setup.trim();
+        let violations = &self.outcome.violations;
         writeln!(
             out,
             "seed {}, {setup}: {} violations",

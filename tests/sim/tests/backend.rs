@@ -91,10 +91,8 @@ fn run_with_reshards(seeds: RangeInclusive<u64>) {
 #[test]
 fn a_seed_replays_exactly() {
     for seed in [3, 11] {
-        let (once, again) = (
-            simulate(seed, &Options::default()),
-            simulate(seed, &Options::default()),
-        );
+        let once = simulate(seed, &Options::default());
+        let again = simulate(seed, &Options::default());
         assert_eq!(once.whole_history(), again.whole_history());
         assert_eq!(once.outcome.counts, again.outcome.counts);
     }

@@ -205,7 +205,8 @@ fn a_seed_replays_exactly() {
         ..Options::default()
     };
     for seed in [3, 11] {
-        let (once, again) = (simulate(seed, &options), simulate(seed, &options));
+        let once = simulate(seed, &options);
+        let again = simulate(seed, &options);
         assert_eq!(once.whole_history(), again.whole_history());
         assert_eq!(once.outcome.counts, again.outcome.counts);
     }

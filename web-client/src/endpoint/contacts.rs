@@ -46,7 +46,8 @@ impl Driver {
         let mut standings = self.engine.standings();
         if self.engine.is_lazy() {
             // The author of a waiting delivery may be unloaded by now.
-            let (before, deliveries) = (self.shared.standings.take(), self.shared.deliveries.borrow());
+            let before = self.shared.standings.take();
+            let deliveries = self.shared.deliveries.borrow();
             let is_needed = |(agent, _): &(AgentId, _)| {
                 deliveries.has_from(agent) && standings.iter().all(|(known, _)| known != agent)
             };

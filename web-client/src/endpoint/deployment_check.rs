@@ -57,7 +57,8 @@ impl Driver {
         if now_ms().abs_diff(self.registry.keys_asked_ms.get()) > KEYS_FRESH_MS {
             // The task starts only after this batch of envelopes.
             self.registry.keys_asked_ms.set(now_ms());
-            let (registry, (running, over)) = (Rc::clone(&self.registry), oneshot::channel());
+            let registry = Rc::clone(&self.registry);
+            let (running, over) = oneshot::channel();
             let observer = self.observer.clone();
             self.scope.spawn(async move {
                 fetch_signer(&registry, &observer).await;
@@ -102,9 +103,11 @@ impl Driver {
         if matches!(&check.instance, Some((checked, _)) if checked == router_instance_id) {
             return Ok(());
         }
-        let (registry, inbox) = (Rc::clone(&self.registry), self.inbox.clone());
+        let registry = Rc::clone(&self.registry);
+        let inbox = self.inbox.clone();
         let (answer, verdict) = oneshot::channel();
-        let (task, observer) = (Scope::new(), self.observer.clone());
+        let task = Scope::new();
+        let observer = self.observer.clone();
         task.spawn(async move {
             let jwk = loop {
                 match fetch_signer(&registry, &observer).await {

@@ -413,7 +413,8 @@ impl Driver {
 
     /// Reads the rows that the engine requested. A failed read ends the endpoint.
     fn read(&self, read_id: ReadId, reads: Vec<Read>) {
-        let (store, inbox) = (self.store.clone(), self.inbox.clone());
+        let store = self.store.clone();
+        let inbox = self.inbox.clone();
         self.scope.spawn(async move {
             inbox.send(match store.read(reads).await {
                 Ok(rows) => Message::Input(Input::Rows {
@@ -426,7 +427,9 @@ impl Driver {
     }
 
     fn transmit(&self, transmit: Transmit) {
-        let (transport, inbox, feeds) = (self.transport.clone(), self.inbox.clone(), self.feeds.clone());
+        let transport = self.transport.clone();
+        let inbox = self.inbox.clone();
+        let feeds = self.feeds.clone();
         let attempt = transmit.attempt;
         self.scope.spawn(async move {
             let outcome = match publish(&transport, transmit).await {

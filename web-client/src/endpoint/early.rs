@@ -30,7 +30,8 @@ impl EarlyReads {
         card: &AgentCard,
         observer: &Observer,
     ) -> Option<Rc<Self>> {
-        let (mut addresses, mut posts) = (Vec::new(), Vec::new());
+        let mut addresses = Vec::new();
+        let mut posts = Vec::new();
         for (membership, records) in reader.conversations() {
             let address = canonical_address(membership, &card.agent_id())?;
             posts.push(json!([address, records]));

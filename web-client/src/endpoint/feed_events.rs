@@ -39,7 +39,9 @@ impl Driver {
         if !feed.is_some_and(|feed| self.engine.may_preview(feed)) {
             return;
         }
-        let (feeds, inbox, observer) = (self.feeds.clone(), self.inbox.clone(), self.observer.clone());
+        let feeds = self.feeds.clone();
+        let inbox = self.inbox.clone();
+        let observer = self.observer.clone();
         self.scope.spawn(async move {
             match feeds.newest(reading).await {
                 Ok(envelopes) => inbox.send(Message::Input(Input::Newest(envelopes))),

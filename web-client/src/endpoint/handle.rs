@@ -120,7 +120,8 @@ impl Handle {
     /// Waits for the next delivery. `None` when the subscription has ended.
     #[wasm_bindgen(unchecked_return_type = "import('./owner/messages.js').RawDelivery | undefined")]
     pub async fn next_delivery(&self, subscription: u32) -> Result<Option<Vec<String>>, Failure> {
-        let (deliveries, id) = (&self.shared.deliveries, SubscriptionId(subscription));
+        let deliveries = &self.shared.deliveries;
+        let id = SubscriptionId(subscription);
         let next = poll_fn(|context| deliveries.borrow_mut().poll_next(id, context.waker())).await;
         self.raw(next)
     }

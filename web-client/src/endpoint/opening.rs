@@ -76,7 +76,8 @@ pub(crate) async fn open(
     transport: Transport,
     observer: Observer,
 ) -> Result<Handle, Failure> {
-    let (name, registry_key) = (options.name(), options.registry_key());
+    let name = options.name();
+    let registry_key = options.registry_key();
     let name: AgentName = name
         .parse()
         .map_err(|error| Failure::new(Code::InvalidOptions, format!("the name \"{name}\": {error}")))?;
@@ -119,7 +120,8 @@ pub(crate) async fn open(
     let (progress, unfinished_posts) = ProgressTracker::open(identity.card.agent_id(), &engine);
 
     let (inbox, messages) = mpsc::unbounded();
-    let (feed_inbox, inbox) = (Inbox(inbox.clone()), Inbox(inbox));
+    let feed_inbox = Inbox(inbox.clone());
+    let inbox = Inbox(inbox);
     let on_feed_event = move |event| feed_inbox.send(Message::Feed(event));
     let feeds = Rc::new(Feeds::open(&transport, on_feed_event));
     let mut driver = Driver {

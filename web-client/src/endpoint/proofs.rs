@@ -16,7 +16,8 @@ pub(super) struct Prover {
 
 impl Prover {
     pub(super) fn start(transport: &Transport, card: &AgentCard, key: &AgentKey) -> Self {
-        let (card, key) = (card.clone(), key.clone());
+        let card = card.clone();
+        let key = key.clone();
         let sign = Closure::new(move |audience: String, now_seconds: u32| {
             agent_proof::sign(&key, card.encoded(), &audience, now_seconds.into())
         });
@@ -29,7 +30,8 @@ impl Driver {
     /// Keeps `prover` while the endpoint runs. Calls with a refused proof are retried. But if another deployment has taken
     /// over the address, no retry can succeed, so the Registry's key is checked after each refusal.
     pub(super) fn keep_proving(&self, prover: Prover) {
-        let (registry, inbox) = (Rc::clone(&self.registry), self.inbox.clone());
+        let registry = Rc::clone(&self.registry);
+        let inbox = self.inbox.clone();
         let observer = self.observer.clone();
         self.scope.spawn(async move {
             let _prover = prover;

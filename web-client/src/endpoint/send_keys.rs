@@ -23,7 +23,8 @@ impl Handle {
     pub async fn find_sent(&self, address: String, key: String) -> Result<JsValue, Failure> {
         let destination =
             Destination::parse(&address, self.card.agent_name()).map_err(|error| address_failure(&error))?;
-        let (address, key) = (destination.canonical(), parse_key(key)?);
+        let address = destination.canonical();
+        let key = parse_key(key)?;
         let found = self.at_address(address, move |driver, address| {
             let id = *driver.locate(address)?.conversation_id();
             Some((id, driver.engine.post_with_key(&id, &key)?))

@@ -69,7 +69,8 @@ mod tests {
 
     #[test]
     fn a_full_queue_refuses_sends_to_its_own_destination_only() {
-        let (mut queue, bob) = (SendQueue::new(), to("agent:bob"));
+        let mut queue = SendQueue::new();
+        let bob = to("agent:bob");
         for _ in 0..UNFINISHED_SENDS_MAX {
             queue.push(&bob, ()).unwrap();
         }

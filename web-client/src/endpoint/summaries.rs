@@ -44,7 +44,8 @@ impl Handle {
     /// Lists the items of all summaries.
     pub(super) async fn list_summaries(&self, item: Item) -> Result<JsValue, Failure> {
         self.committed(|_| ()).await?;
-        let (mut items, mut after) = (Vec::new(), Some(Key::of("address")));
+        let mut items = Vec::new();
+        let mut after = Some(Key::of("address"));
         while let Some(key) = after {
             let page;
             (page, after) = self.summary_page(key, PAGE_ROWS, item).await?;

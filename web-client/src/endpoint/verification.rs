@@ -60,10 +60,8 @@ async fn offer_early_reads(
         return None;
     }
     Startup::begin(local.clone(), rows).ok()?;
-    let (mut start, mut slices) = (
-        EarlyStart::begin(local.clone(), rows).ok()?,
-        Slices::new(observer),
-    );
+    let mut start = EarlyStart::begin(local.clone(), rows).ok()?;
+    let mut slices = Slices::new(observer);
     while !start.advance().ok()? {
         slices.pause_if_due(|| ()).await;
     }

@@ -32,10 +32,12 @@ pub(crate) async fn publish(transport: &Transport, transmit: Transmit) -> Result
     if metas.len() != request.envelopes.len() {
         return Ok(SendOutcome::TransportFailure);
     }
-    let (mut digests, mut messages) = (Vec::new(), transmit.messages.iter());
+    let mut digests = Vec::new();
+    let mut messages = transmit.messages.iter();
     for run in transmit.carriers.chunk_by(|one, next| one == next) {
         let index = run[0];
-        let (topic, envelope) = (&transmit.envelopes[index].topic, &request.envelopes[index]);
+        let topic = &transmit.envelopes[index].topic;
+        let envelope = &request.envelopes[index];
         let is_unchanged = match judge_receipt(&metas[index], topic, envelope) {
             Receipt::Ours => Some(true),
             Receipt::Stored { at } => read_back(transport, topic, at)

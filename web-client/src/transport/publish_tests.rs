@@ -30,7 +30,8 @@ fn receipt(topic: &[u8], hash: &[u8]) -> EnvelopeMeta {
 
 #[test]
 fn a_receipt_is_ours_by_topic_and_hash_and_otherwise_sends_us_to_read() {
-    let (topic, envelope) = ([0; 17], envelope(b"data"));
+    let topic = [0; 17];
+    let envelope = envelope(b"data");
     let hash = Sha256::digest(envelope.encode_to_vec());
     assert_eq!(
         judge_receipt(&receipt(&topic, &hash), &topic, &envelope),

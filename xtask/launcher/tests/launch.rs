@@ -7,7 +7,8 @@ fn the_first_start_says_how_long_it_takes_and_later_starts_only_run_xtask() -> i
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("launcher");
     let _ = fs::remove_dir_all(&folder);
     fs::create_dir_all(&folder)?;
-    let (launcher, xtask) = (folder.join("launcher"), folder.join("xtask"));
+    let launcher = folder.join("launcher");
+    let xtask = folder.join("xtask");
     fs::copy(env!("CARGO_BIN_EXE_xtask-launcher"), &launcher)?;
     let run = |cargo| {
         Command::new(&launcher)

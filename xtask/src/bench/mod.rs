@@ -86,7 +86,8 @@ pub(crate) fn run(workspace: &Workspace, arguments: &BenchArguments) -> anyhow::
     let parts = std::env::var("CONCLAVE_BENCH_PARTS").ok();
     let mut regressions = Vec::new();
     for family in families {
-        let (name, before) = (family.name(), machine::load());
+        let name = family.name();
+        let before = machine::load();
         let figures = measure(workspace, &tools, *family, arguments.quick, earlier.as_ref())
             .with_context(|| format!("measuring {name}"))?;
         regressions.extend(figures.iter().filter(|figure| figure.is_regression()).cloned());

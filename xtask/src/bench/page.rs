@@ -46,10 +46,8 @@ fn budget_cell(Budget { text, is_exceeded }: &Budget) -> String {
 
 /// Replaces a family's section of the page. Fails if its markers are missing.
 pub(super) fn replace(page: &str, family: &str, section: &str) -> anyhow::Result<String> {
-    let (begin, end) = (
-        format!("<!-- begin {family} -->"),
-        format!("<!-- end {family} -->"),
-    );
+    let begin = format!("<!-- begin {family} -->");
+    let end = format!("<!-- end {family} -->");
     let missing = || format!("the page has no lines `{begin}` and `{end}` to write between");
     let (before, rest) = page.split_once(&begin).with_context(missing)?;
     let (_, after) = rest.split_once(&end).with_context(missing)?;

@@ -65,7 +65,8 @@ pub(super) fn as_factory(glue: &str) -> anyhow::Result<String> {
     let Some(glue) = glue.trim_end().strip_suffix(INIT_EXPORTS) else {
         bail!("the wasm-bindgen glue does not end with `{INIT_EXPORTS}`: adapt xtask/src/build/glue.rs");
     };
-    let (mut body, mut names) = (String::new(), vec!["initSync"]);
+    let mut body = String::new();
+    let mut names = vec!["initSync"];
     for line in glue.split_inclusive('\n') {
         match line.split([' ', '(']).collect::<Vec<_>>()[..] {
             ["export", "class" | "function", name, ..] => names.push(name),

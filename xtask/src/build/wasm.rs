@@ -89,10 +89,8 @@ impl WasmCrate {
         // Cargo keeps one module of a crate. It would link again at every change between the test build and the other.
         let name = self.package.to_owned() + if options.test_build { "-test" } else { "" };
         let folder = workspace.target().join("modules");
-        let (kept, stamp) = (
-            folder.join(format!("{name}.wasm")),
-            stamp_of_sources(workspace, &name)?,
-        );
+        let kept = folder.join(format!("{name}.wasm"));
+        let stamp = stamp_of_sources(workspace, &name)?;
         if !stamp.holds(&[&kept]) {
             stamp.forget()?;
             fs::create_dir_all(folder)?;

@@ -38,7 +38,8 @@ impl Outcome {
     /// Reads the TAP report of Node's test runner. Each test's name gets the prefix `file`.
     pub(super) fn of_tap(file: &str, report: &str) -> Self {
         let mut outcome = Self::default();
-        let (mut name, mut time) = ("", Duration::ZERO);
+        let mut name = "";
+        let mut time = Duration::ZERO;
         for line in report.lines() {
             outcome.counts += Counts::of_node_line(line).unwrap_or_default();
             let line = line.trim();

@@ -82,7 +82,8 @@ impl Browser {
         if let Some(found) = self.find() {
             return Ok(found);
         }
-        let (name, packages) = (self.name(), self.packages().join(" "));
+        let name = self.name();
+        let packages = self.packages().join(" ");
         if !debian::can_install() {
             bail!(
                 "the tests in {name} cannot run: install it (on Debian `apt-get install {packages}`), or name its program in {}",

@@ -39,7 +39,8 @@ pub struct Pending {
 
 impl Pending {
     fn parse(rest: &mut &[u8]) -> Option<Self> {
-        let (unfinished, [staged]) = (u32::from_be_bytes(take(rest)?), take::<1>(rest)?);
+        let unfinished = u32::from_be_bytes(take(rest)?);
+        let [staged] = take::<1>(rest)?;
         (staged <= 1).then_some(Self {
             unfinished,
             is_staged: staged == 1,

@@ -47,7 +47,8 @@ pub(super) fn shorten(
         return None;
     }
     let summary = compact::pack(plaintext, membership)?;
-    let (sender, signature) = (u8::try_from(sender).ok()?, signed.signature().as_bytes());
+    let sender = u8::try_from(sender).ok()?;
+    let signature = signed.signature().as_bytes();
     Some(write(sender, signed.message_id(), signature, seal, &summary))
 }
 
@@ -86,7 +87,8 @@ pub(super) fn open(
     let (plaintext, text) = expand(&summary, membership)?;
     let body = seal.body(&text, sender.agent_id(), message_id);
     let body = body.map_err(|_| OuterMessageError::Form)?;
-    let (recipients, version) = (membership.agent_ids(), membership.descriptor().sharness_version);
+    let recipients = membership.agent_ids();
+    let version = membership.descriptor().sharness_version;
     EncodedSignedMessage::from_parts(sender, &recipients, message_id, body, version, signature)
         .and_then(|signed| signed.verify(sender, live).ok())
         .ok_or(OuterMessageError::WrongSignature)?;

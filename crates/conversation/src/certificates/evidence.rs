@@ -90,7 +90,8 @@ impl VerifiedEvidence {
         if *statement.signer_agent_id() != card.agent_id() {
             return None;
         }
-        let (version, body) = (statement.sharness_version(), statement.encode());
+        let version = statement.sharness_version();
+        let body = statement.encode();
         let message_id = statement.message_id_of(&body);
         let message = SignedMessage::sign(card, key, &[card.agent_id()], message_id, &body, version).ok()?;
         Some(Self {
@@ -150,7 +151,8 @@ pub(crate) fn rebuild_evidence(
     card: &AgentCard,
     signature: [u8; 64],
 ) -> Option<EncodedSignedMessage> {
-    let (version, body) = (statement.sharness_version(), statement.encode());
+    let version = statement.sharness_version();
+    let body = statement.encode();
     let message_id = statement.message_id_of(&body);
     EncodedSignedMessage::from_parts(card, &[card.agent_id()], message_id, body, version, signature)
 }

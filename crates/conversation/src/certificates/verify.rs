@@ -59,7 +59,8 @@ pub fn verify_certificate(
     membership: &Membership,
     memory: &mut EvidenceMemory,
 ) -> Result<SignerMap, CertificateError> {
-    let (entries, members) = (messages.len(), membership.len());
+    let entries = messages.len();
+    let members = membership.len();
     if entries > members {
         return Err(CertificateError::TooMany { entries, members });
     }

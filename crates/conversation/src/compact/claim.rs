@@ -23,8 +23,8 @@ pub enum Claim<'a> {
 impl Claim<'_> {
     /// The statement in which `signer` makes this claim, under the membership's version.
     pub(crate) fn statement(self, signer: &AgentCard, membership: &Membership) -> EvidenceStatement {
-        let (sharness_version, signer_agent_id) =
-            (membership.descriptor().sharness_version, signer.agent_id());
+        let sharness_version = membership.descriptor().sharness_version;
+        let signer_agent_id = signer.agent_id();
         match self {
             Claim::Action(action_hash) => EvidenceStatement::from(ActionSignatureStatement {
                 sharness_version,

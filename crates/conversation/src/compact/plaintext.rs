@@ -70,7 +70,8 @@ pub fn unpack(bytes: &[u8], membership: &Membership) -> Result<Plaintext, Compac
     let sharness_version = reader.version();
     let plaintext = match reader.byte()? {
         kind @ (SIGNATURE | VOTE) => {
-            let (signer, hash) = (reader.member()?, reader.array()?);
+            let signer = reader.member()?;
+            let hash = reader.array()?;
             let claim = match kind {
                 SIGNATURE => Claim::Action(ActionHash::from_bytes(hash)),
                 _ => Claim::Record(RecordHash::from_bytes(hash)),
@@ -148,7 +149,8 @@ fn write_copy(record: &ActionCertifiedRecord, writer: &mut Writer<'_>) -> Option
 fn read_copy(reader: &mut Reader<'_>) -> Result<ActionCertifiedRecord, CompactError> {
     let (router_anchor, anchor_hash) = reader.anchor()?;
     let record_core = RecordCore::of_action(reader.post(anchor_hash)?.into(), anchor_hash);
-    let (sharness_version, action_hash) = (reader.version(), *record_core.action_hash());
+    let sharness_version = reader.version();
+    let action_hash = *record_core.action_hash();
     Ok(ActionCertifiedRecord {
         sharness_version,
         kind: ActionCertifiedRecordKind,

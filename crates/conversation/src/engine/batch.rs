@@ -63,7 +63,8 @@ impl Batch {
     /// If the commit can wait, that step only sets and cancels timers. Timers do not survive a crash, so they need no
     /// commit.
     pub fn end(&mut self, engine: &mut Engine, context: Context<'_>) -> Step {
-        let (id, at_ms) = (TimerId::Commit, context.now_ms + COMMIT_DELAY_MS);
+        let id = TimerId::Commit;
+        let at_ms = context.now_ms + COMMIT_DELAY_MS;
         self.add(engine.begin(context));
         if self.is_hurried || !(1..=DEFERRED_TRANSITIONS_MAX).contains(&self.step.transitions.len()) {
             if self.is_deferred {

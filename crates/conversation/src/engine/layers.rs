@@ -76,7 +76,8 @@ fn violations(path: &str, text: &str) -> Vec<String> {
     let Some(row) = PARTS.iter().position(|part| Path::new(folder).starts_with(part)) else {
         return vec![format!("{path}: its folder is not in PARTS")];
     };
-    let (part, mut found) = (PARTS[row], Vec::new());
+    let part = PARTS[row];
+    let mut found = Vec::new();
     // A unit test's `super` is the file itself.
     let shipped = text.split("\nmod tests {").next().unwrap();
     let depth = path[part.len()..].matches('/').count() - usize::from(path.ends_with("/mod.rs"));
@@ -127,10 +128,8 @@ fn list(engine: &Path, folder: &str, paths: &mut Vec<String>) {
 
 #[test]
 fn a_part_imports_only_lower_parts_and_the_protocol_names_no_contact_quota_or_topic_key() {
-    let (engine, mut paths) = (
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("src/engine"),
-        Vec::new(),
-    );
+    let engine = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/engine");
+    let mut paths = Vec::new();
     list(&engine, "", &mut paths);
     assert!(PARTS.iter().all(|part| paths.contains(&format!("{part}/mod.rs"))));
     paths.retain(|path| path.contains('/') && path.ends_with(".rs"));

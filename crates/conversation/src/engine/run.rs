@@ -93,7 +93,8 @@ impl Engine {
         context: Context<'_>,
         act: impl FnOnce(&mut Self, &mut StepBuilder<'_>),
     ) -> Step {
-        let (mut builder, instance) = (StepBuilder::new(context), self.shared.instance());
+        let mut builder = StepBuilder::new(context);
+        let instance = self.shared.instance();
         if self.shared.fatal().is_none() {
             act(self, &mut builder);
             // Any input that changed the Router instance affects every conversation.
@@ -160,7 +161,8 @@ impl Engine {
                 member_mask,
             } => {
                 self.load_if_possible(&conversation_id, builder);
-                let (asker, asked_ms) = (self.shared.local_id(), builder.now_ms);
+                let asker = self.shared.local_id();
+                let asked_ms = builder.now_ms;
                 let request = HeadMessage::Request {
                     asker,
                     member_mask,
@@ -190,7 +192,8 @@ impl Engine {
             TimerId::Room => self.contacts.on_change(),
             TimerId::Resend(id) => {
                 let busy_ms = self.busy_ms(id, unread, builder.now_ms);
-                let (conversation, rtt) = (self.conversations.get_mut(&id), self.shared.outbox().rtt());
+                let conversation = self.conversations.get_mut(&id);
+                let rtt = self.shared.outbox().rtt();
                 if let Some(watched) = self.topics.get_mut(&id) {
                     self.announcer
                         .ask_again(watched, conversation.is_some(), rtt, builder);

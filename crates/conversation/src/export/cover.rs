@@ -99,7 +99,8 @@ impl Cover {
         if !statement.verifies(role, membership) {
             return Err(ExportProblem::ForeignEnding);
         }
-        let (signed, found) = (statement.head.records, self.heads.len() as u64 - 1);
+        let signed = statement.head.records;
+        let found = self.heads.len() as u64 - 1;
         if signed > found {
             return Err(ExportProblem::RecordsRemoved { signed, found });
         }

@@ -192,7 +192,8 @@ impl ExportVerifier {
             match CatchUpItem::decode_over(&self.history, bytes).map_err(ExportProblem::Item)? {
                 CatchUpItem::CertifiedRecord(record) => {
                     let record = VerifiedCertifiedRecord::verify(*record, &membership, memory)?;
-                    let (before, after) = (record.record().position(), record.position_after());
+                    let before = record.record().position();
+                    let after = record.position_after();
                     (ExportLine::Record(Box::new(record)), before, after)
                 }
                 CatchUpItem::CompletedReanchor(completed) => {

@@ -165,7 +165,8 @@ mod tests {
         rewrite: Some(Rewrite {
             table: Table::Anchors,
             writes_for: |key, old| {
-                let (table, key) = (Table::Anchors, key.clone());
+                let table = Table::Anchors;
+                let key = key.clone();
                 if old == b"xx" {
                     return Err(Corruption::at(table, &key, "full"));
                 }

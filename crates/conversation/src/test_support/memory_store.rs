@@ -169,7 +169,8 @@ impl Source for MemoryStore {
     }
 
     fn page(&self, table: Table, after: &Key, rows_max: u32) -> Result<Page, Unreadable> {
-        let (content, all) = (self.lock(), Key::default());
+        let content = self.lock();
+        let all = Key::default();
         let later = content.tables.range(table, &all).filter(|(key, _)| *key > after);
         let rows = later
             .take(rows_max as usize)

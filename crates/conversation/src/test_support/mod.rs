@@ -41,7 +41,8 @@ pub const NEXT_LAYOUTS: Layouts = Layouts {
         rewrite: Some(Rewrite {
             table: Table::TransportCursors,
             writes_for: |key, _| {
-                let (table, key) = (Table::TransportCursors, key.clone());
+                let table = Table::TransportCursors;
+                let key = key.clone();
                 Ok(vec![Write::Delete { table, key }])
             },
         }),

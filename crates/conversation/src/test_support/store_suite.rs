@@ -140,7 +140,8 @@ pub(crate) async fn a_read_and_a_copy_show_the_latest_commit<S: Store>() {
     let mut transitions = batch();
     transitions.push(late_vote("genesis", 0, OTHER).into());
     store.commit(transitions).await.unwrap();
-    let (locked, record) = (lock(HEAD, "a"), CertifiedRecordRow::key_of(id(CONVERSATION), 0));
+    let locked = lock(HEAD, "a");
+    let record = CertifiedRecordRow::key_of(id(CONVERSATION), 0);
     let reads = vec![
         Read::Row(Table::ProposalLocks, locked.key()),
         Read::Row(Table::CertifiedRecords, record.clone()),

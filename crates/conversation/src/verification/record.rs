@@ -59,7 +59,8 @@ impl VerifiedRecordCore {
 
     /// Builds the record core of a verified action. It is valid for the same membership.
     pub fn of_action(action: VerifiedAction) -> Self {
-        let (action_hash, anchor_hash) = (*action.hash(), *action.anchor_hash());
+        let action_hash = *action.hash();
+        let anchor_hash = *action.anchor_hash();
         let core = RecordCore::of_hashed_action(action.into_core(), action_hash, anchor_hash);
         Self {
             hash: core.hash(),

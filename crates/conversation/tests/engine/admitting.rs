@@ -116,7 +116,8 @@ fn an_agent_whose_direct_post_waits_can_still_invite_to_a_group() {
 #[test]
 fn lifting_a_block_admits_no_direct_conversation() {
     let mut world = choosing(World::new(2));
-    let (card, direct) = (world.members[1].agent.card.clone(), world.everyone());
+    let card = world.members[1].agent.card.clone();
+    let direct = world.everyone();
     let block_and_lift = |world: &mut World| {
         world.choose(0, Choice::Block(card.clone()));
         world.choose(0, Choice::Unblock(card.clone()));

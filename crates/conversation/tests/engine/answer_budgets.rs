@@ -45,7 +45,8 @@ fn repeat_request(world: &mut World, conversations: &[&Membership]) -> u64 {
 #[test]
 fn a_known_agent_that_repeats_a_request_has_one_budget_for_all_conversations_and_spends_nobody_elses() {
     let mut world = World::new(3);
-    let (pair, everyone) = (world.membership(&[0, 1]), world.everyone());
+    let pair = world.membership(&[0, 1]);
+    let everyone = world.everyone();
     for membership in [&pair, &everyone] {
         assert!(world.post(1, membership, &long_text()) && world.post(0, membership, "a reply"));
     }
@@ -57,10 +58,8 @@ fn a_known_agent_that_repeats_a_request_has_one_budget_for_all_conversations_and
         bytes.abs_diff(allowed) < 2 * PAGE_BYTES,
         "{bytes} of {allowed} bytes"
     );
-    let (pages, of_another) = (
-        world.count(&everyone, "page"),
-        request(&world, &everyone, 2, false),
-    );
+    let pages = world.count(&everyone, "page");
+    let of_another = request(&world, &everyone, 2, false);
     inject(&mut world, &everyone, 2, of_another);
     world.settle();
     assert_eq!(world.count(&everyone, "page"), pages + 1);
@@ -72,7 +71,8 @@ fn a_request_beyond_the_budget_is_answered_later_without_a_retry_and_no_replay_r
     let pair = world.everyone();
     assert!(world.post(1, &pair, &long_text()) && world.post(0, &pair, "a reply"));
     world.crash(1);
-    let (latest, replayed) = (request(&world, &pair, 1, true), request(&world, &pair, 1, false));
+    let latest = request(&world, &pair, 1, true);
+    let replayed = request(&world, &pair, 1, false);
     inject(&mut world, &pair, 1, latest.clone());
     repeat_request(&mut world, &[&pair]);
     inject(&mut world, &pair, 1, latest);
@@ -156,7 +156,8 @@ mod thorough {
 
         (1..4).for_each(|member| world.crash(member));
         world.restart(0);
-        let (before, mut asked) = (published_bytes(&world), request(&world, &everyone, 1, true));
+        let before = published_bytes(&world);
+        let mut asked = request(&world, &everyone, 1, true);
         for record_hash in world.chain(0, &everyone).into_iter().take(posts as usize - 1) {
             asked.known_record_hash = Some(record_hash);
             inject(&mut world, &everyone, 1, asked.clone());

@@ -64,7 +64,8 @@ fn of_two_proposals_at_one_head_every_member_signs_the_first_and_the_loser_propo
         .filter(|(author, _)| *author == 2)
         .collect();
     assert_eq!(again.len(), 2);
-    let (before, after) = (&again[0].1.action, &again[1].1.action);
+    let before = &again[0].1.action;
+    let after = &again[1].1.action;
     assert_eq!(before.post_intent(), after.post_intent());
     assert_eq!(before.post_intent_hash(), after.post_intent_hash());
     assert_eq!(before.previous_record_hash(), Some(&chain[0]));
@@ -180,7 +181,8 @@ fn post_at_head(
 /// Sends a plaintext as `sender` in an idle world. Returns why member 0 ignored it, if it did.
 fn taken(world: &mut World, sender: usize, plaintext: &[u8]) -> Option<Ignored> {
     let everyone = world.everyone();
-    let (locked, ignored) = (locks(world, 0), world.members[0].ignored.len());
+    let locked = locks(world, 0);
+    let ignored = world.members[0].ignored.len();
     let message = world.outer(sender, &everyone, plaintext);
     world.inject(&everyone, message);
     assert!(world.deliver_one(0));

@@ -24,7 +24,8 @@ fn sign(world: &mut World, member: usize) {
 
 /// Member 3 has signed, and holds the step of the author's signature.
 fn holding() -> (World, Batch) {
-    let (mut world, mut batch) = (proposing(4).0, Batch::default());
+    let mut world = proposing(4).0;
+    let mut batch = Batch::default();
     world.transmit_one(0);
     assert!(read_all(&mut world, &mut batch));
     world.transmit_one(3);

@@ -63,7 +63,8 @@ fn each_receipt_is_judged_at_its_index() {
         router_instance_id: sent.expected_router_instance_id,
         digests: vec![sent.messages[0].digest(); 3],
     });
-    let (outbound_id, what) = (sent.messages[1].message_id(), RouterFault::OtherDigest);
+    let outbound_id = sent.messages[1].message_id();
+    let what = RouterFault::OtherDigest;
     assert_eq!(
         world.members[0].fatal,
         Some(Fatal::RouterContract { outbound_id, what })
@@ -160,7 +161,8 @@ fn a_fence_retains_the_whole_bundle_until_its_outcome_has_come() {
     world.settle();
     assert_eq!(world.members[0].recovery(&everyone), None);
     assert_eq!(outbound(&world).len(), 3);
-    let (attempt, outcome) = (interrupted.attempt, SendOutcome::TransportFailure);
+    let attempt = interrupted.attempt;
+    let outcome = SendOutcome::TransportFailure;
     world.handle(0, Input::SendOutcome { attempt, outcome });
     assert_eq!(world.members[0].transmits[0].envelopes, interrupted.envelopes);
     assert_certifies(world, &everyone);
@@ -206,7 +208,8 @@ fn a_catch_up_answer_goes_alone() {
 fn an_invited_member_of_a_pair_waits_briefly_to_sign_and_vote_in_one_publish() {
     for author_signs in [true, false] {
         let mut world = World::new(2);
-        let (pair, start_ms) = (world.everyone(), world.now_ms);
+        let pair = world.everyone();
+        let start_ms = world.now_ms;
         world.send(0, &pair, "first");
         world.transmit_one(0);
         while world.deliver_one(1) {}
@@ -230,7 +233,8 @@ fn an_invited_member_of_a_pair_waits_briefly_to_sign_and_vote_in_one_publish() {
 fn a_proposal_is_resent_only_after_it_has_left_and_four_trips_have_passed() {
     for trip_ms in [600, 60_000] {
         let mut world = World::new(2);
-        let (pair, mut since_ms) = (world.everyone(), world.now_ms);
+        let pair = world.everyone();
+        let mut since_ms = world.now_ms;
         let timer = TimerId::Resend(*pair.conversation_id());
         world.send(0, &pair, "first");
         world.members[0].timers.retain(|id, _| *id == timer);

@@ -211,7 +211,8 @@ pub(crate) fn answer(
         item_hash,
         has_more,
     });
-    let (request, attestation) = (request.clone(), attestation.encoded().clone());
+    let request = request.clone();
+    let attestation = attestation.encoded().clone();
     match item {
         None => CatchUpIncomplete {
             sharness_version: WIRE_VERSION,

@@ -265,7 +265,8 @@ fn a_step_whose_commit_fails_leaves_nothing_on_the_wire_and_nothing_in_the_store
                     .is_some_and(|read| ordered.position > *read)
         });
         let Some(ordered) = next.cloned() else { continue };
-        let (before, on_the_wire) = (world.members[1].store.snapshot(), world.router.log.len());
+        let before = world.members[1].store.snapshot();
+        let on_the_wire = world.router.log.len();
         let input: Input = world.input(1, &ordered);
         let step = world.step(1, input);
         world.members[1].store.fail(Failpoint::NextCommit);

@@ -145,11 +145,9 @@ fn another_agent_under_a_known_name_is_a_stranger() {
 #[test]
 fn a_block_stops_direct_posts_and_new_groups_but_no_group_that_has_begun() {
     let mut world = World::new(4);
-    let (pair, old, new) = (
-        world.membership(&[0, 1]),
-        world.membership(&[0, 1, 2]),
-        world.membership(&[0, 1, 3]),
-    );
+    let pair = world.membership(&[0, 1]);
+    let old = world.membership(&[0, 1, 2]);
+    let new = world.membership(&[0, 1, 3]);
     assert!(world.post(1, &pair, "direct") && world.post(1, &old, "old"));
     world.choose(0, Choice::Block(card(&world, 1)));
     world.restart(0);
@@ -160,7 +158,8 @@ fn a_block_stops_direct_posts_and_new_groups_but_no_group_that_has_begun() {
     assert!(world.members[0].ignored.contains(&Ignored::Blocked));
     assert!(world.engine(0).membership(new.conversation_id()).is_none());
     for membership in [&pair, &new] {
-        let (request, agent_id) = (world.send(0, membership, "no"), world.members[1].id());
+        let request = world.send(0, membership, "no");
+        let agent_id = world.members[1].id();
         assert_eq!(
             world.members[0].sent[&request],
             Err(SendError::Blocked { agent_id })

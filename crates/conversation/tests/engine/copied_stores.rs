@@ -79,7 +79,8 @@ fn a_post_that_other_members_forge_in_our_name_ends_nothing() {
 #[test]
 fn no_replay_of_our_own_messages_ends_us() {
     let mut world = World::new(3);
-    let (everyone, pair) = (world.everyone(), world.membership(&[0, 1]));
+    let everyone = world.everyone();
+    let pair = world.membership(&[0, 1]);
     // Member 0 proposes under two anchors, loses a head to member 1, and has one post unfinished.
     world.crash(2);
     world.post(0, &everyone, "first");

@@ -57,10 +57,8 @@ fn own(world: &World, member: usize, kind: EvidenceKind) -> Vec<SubjectId> {
 #[test]
 fn a_lock_moves_to_a_record_that_a_quorum_signed_and_its_action_is_never_signed_by_the_mover() {
     let (mut world, everyone) = four();
-    let (a, b) = (
-        post(&world, &everyone, DEVIANT, "A"),
-        post(&world, &everyone, 0, "B"),
-    );
+    let a = post(&world, &everyone, DEVIANT, "A");
+    let b = post(&world, &everyone, 0, "B");
     // The deviant shows its own proposal to member 2 alone, and then signs member 0's as well.
     sends(&mut world, &everyone, &proposal(&a), &[0, 1]);
     while world.deliver_one(2) {}
@@ -108,10 +106,8 @@ fn a_lock_moves_to_a_record_that_a_quorum_signed_and_its_action_is_never_signed_
 #[test]
 fn a_crash_right_after_a_lock_moved_does_not_make_the_mover_sign_the_second_action() {
     let (mut world, everyone) = four();
-    let (a, b) = (
-        post(&world, &everyone, DEVIANT, "A"),
-        post(&world, &everyone, DEVIANT, "B"),
-    );
+    let a = post(&world, &everyone, DEVIANT, "A");
+    let b = post(&world, &everyone, DEVIANT, "B");
     sends(&mut world, &everyone, &proposal(&a), &[0, 1]);
     while world.deliver_one(2) {}
     let copy = copy_of(&world, &everyone, &b, &[0, 1, DEVIANT]);
@@ -137,10 +133,8 @@ fn a_crash_right_after_a_lock_moved_does_not_make_the_mover_sign_the_second_acti
 /// Member 2 locked the deviant's "A", then received "B" with a certificate of three.
 fn superseded() -> (World, Membership, ActionCore, ActionCore) {
     let (mut world, everyone) = four();
-    let (a, b) = (
-        post(&world, &everyone, DEVIANT, "A"),
-        post(&world, &everyone, DEVIANT, "B"),
-    );
+    let a = post(&world, &everyone, DEVIANT, "A");
+    let b = post(&world, &everyone, DEVIANT, "B");
     sends(&mut world, &everyone, &proposal(&a), &[0, 1]);
     while world.deliver_one(2) {}
     let copy = copy_of(&world, &everyone, &b, &[0, 1, DEVIANT]);
@@ -185,10 +179,8 @@ fn a_member_whose_lock_moved_restarts_with_the_whole_certificate() {
 #[test]
 fn an_endpoint_that_staged_its_locked_action_refuses_a_conflicting_record_whoever_signed_it() {
     let (mut world, everyone) = four();
-    let (a, b) = (
-        post(&world, &everyone, DEVIANT, "A"),
-        post(&world, &everyone, 0, "B"),
-    );
+    let a = post(&world, &everyone, DEVIANT, "A");
+    let b = post(&world, &everyone, 0, "B");
     // More than f members are faulty here: 0, 1 and 3 sign A and B.
     let for_a = copy_of(&world, &everyone, &a, &[0, 1, 3]);
     sends(&mut world, &everyone, &for_a.encode(), &[0, 1]);
@@ -442,10 +434,8 @@ fn a_silent_member_stops_a_genesis_and_no_post() {
 fn what_is_no_members_message_is_ignored_and_the_next_one_taken() {
     let (mut world, everyone) = four();
     let agent_key = |world: &World, member: usize| world.members[member].agent.key.clone();
-    let (card, key) = (
-        world.members[DEVIANT].agent.card.clone(),
-        agent_key(&world, DEVIANT),
-    );
+    let card = world.members[DEVIANT].agent.card.clone();
+    let key = agent_key(&world, DEVIANT);
     let ids = everyone.agent_ids();
     let sign = |recipients: &[conclave_crypto::AgentId], body: &[u8], number: u8| {
         let id = MessageId::from_bytes([number; 16]);

@@ -28,7 +28,8 @@ fn paced(members: usize, victim: usize) -> World {
 fn store_junk(world: &mut World, membership: &Membership, each_bytes: usize, bytes: usize) {
     let topic = world.keys(membership).topic().as_bytes().to_vec();
     for _ in 0..bytes / each_bytes {
-        let (topic, data) = (topic.clone(), vec![0; each_bytes]);
+        let topic = topic.clone();
+        let data = vec![0; each_bytes];
         world.router.append(Publication::new(topic, data), None);
     }
 }
@@ -36,10 +37,8 @@ fn store_junk(world: &mut World, membership: &Membership, each_bytes: usize, byt
 /// Requires that the victim has downloaded no more than `rate` allows in [`SECONDS`], and one envelope.
 #[track_caller]
 fn require_within(world: &World, victim: usize, rate: ByteRate) {
-    let (bytes, allowed) = (
-        world.members[victim].downloaded_bytes,
-        rate.burst_bytes + SECONDS * rate.bytes_per_second,
-    );
+    let bytes = world.members[victim].downloaded_bytes;
+    let allowed = rate.burst_bytes + SECONDS * rate.bytes_per_second;
     assert!(bytes <= allowed + MIB as u64, "{bytes} of {allowed} bytes");
 }
 
@@ -201,7 +200,8 @@ fn junk_on_an_absent_agents_invitation_topic_is_downloaded_slowly_and_hides_no_i
 #[test]
 fn a_paused_stranger_delays_no_other_and_is_read_at_once_when_the_owner_accepts_it() {
     let mut world = paced(3, 0);
-    let (flooded, other) = (world.membership(&[0, 1]), world.membership(&[0, 2]));
+    let flooded = world.membership(&[0, 1]);
+    let other = world.membership(&[0, 2]);
     assert!(world.post(1, &flooded, "first"));
     store_junk(&mut world, &flooded, MIB, 12 * MIB);
     assert!(!world.post(1, &flooded, "behind the junk"));
@@ -232,7 +232,8 @@ mod thorough {
     #[test]
     fn posts_among_known_agents_are_not_charged() {
         let mut world = paced(2, 0);
-        let (pair, text) = (world.everyone(), "x".repeat(32_000));
+        let pair = world.everyone();
+        let text = "x".repeat(32_000);
         world.choose(1, Choice::Accept(pair.clone()));
         while world.members[0].downloaded_bytes < DOWNLOADS_PER_PAYER.burst_bytes + MIB as u64 {
             assert!(world.post(0, &pair, &text));

@@ -20,7 +20,8 @@ fn reader(world: &World, rows: &Snapshot) -> EarlyReader {
 fn read(world: &World, rows: &Snapshot, after: u64, limit: usize) -> Result<HistoryPage, Corruption> {
     let mut reader = reader(world, rows);
     let plan = reader.plan(*world.everyone().conversation_id(), after, limit);
-    let (plan, mut answers) = (plan.unwrap(), Snapshot::new());
+    let plan = plan.unwrap();
+    let mut answers = Snapshot::new();
     for read in plan.reads() {
         answers.add_answer(&read, rows.read(&read));
     }

@@ -229,7 +229,8 @@ fn a_send_whose_outcome_begins_a_recovery_and_one_that_outlasts_it_both_finish()
     world.lose_unread(1, &everyone);
     world.settle();
     assert!(recovered(&world, &[1], &everyone));
-    let (attempt, outcome) = (out.attempt, out.accepted());
+    let attempt = out.attempt;
+    let outcome = out.accepted();
     let outbound_id = out.messages[0].message_id();
     world.handle(1, Input::SendOutcome { attempt, outcome });
     world.run_out();

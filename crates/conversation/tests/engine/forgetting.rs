@@ -29,7 +29,8 @@ fn forget(world: &mut World, member: usize) {
 
 /// The tables whose keys or rows name member 1, its user or its conversation.
 fn traces(world: &World) -> Vec<Table> {
-    let (rows, card) = (world.members[0].store.snapshot(), &world.members[1].agent.card);
+    let rows = world.members[0].store.snapshot();
+    let card = &world.members[1].agent.card;
     let words = [
         card.agent_name().to_string(),
         card.agent_id().to_string(),
@@ -69,7 +70,8 @@ fn verify(world: &World, rows: &Snapshot) -> Result<(), OpenError> {
 #[test]
 fn only_a_tombstone_stays_of_a_conversation_with_unfinished_work_and_the_others_go_on() {
     in_both_engines(&["owner", "eve", "dana"], |mut world| {
-        let (pair, other) = (world.membership(&[0, 1]), world.membership(&[0, 2]));
+        let pair = world.membership(&[0, 1]);
+        let other = world.membership(&[0, 2]);
         assert!(world.post(0, &other, "hello"));
         world.send_once(0, &pair, "key", "mine");
         world.settle();
@@ -107,7 +109,8 @@ fn only_a_tombstone_stays_of_a_conversation_with_unfinished_work_and_the_others_
 fn no_choice_post_or_invitation_ends_a_tombstone() {
     for restarts in [false, true] {
         in_both_engines(&["owner", "eve"], |mut world| {
-            let (pair, card) = (world.everyone(), world.members[1].agent.card.clone());
+            let pair = world.everyone();
+            let card = world.members[1].agent.card.clone();
             world.choose(0, Choice::Block(card.clone()));
             forget(&mut world, 1);
             if restarts {

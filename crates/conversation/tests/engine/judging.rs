@@ -261,7 +261,8 @@ fn a_completion_that_does_not_fit_yet_makes_its_head_be_asked_for_and_is_taken_w
         ..body(&world, 0, &everyone, router_instance(1))
     };
     let finished = completed(&world, &everyone, &at_head, &[1, 2, 3]);
-    let (asked, before) = (world.count(&everyone, "request"), anchor(&world, 0));
+    let asked = world.count(&everyone, "request");
+    let before = anchor(&world, 0);
     inject(&mut world, &everyone, 1, finished.clone());
     world.settle();
     assert_eq!(world.count(&everyone, "request"), asked + 1);

@@ -71,7 +71,8 @@ fn summary(world: &World, membership: &Membership) -> SummaryRow {
 
 /// A webhook for a conversation's topic.
 pub(crate) fn webhook(world: &mut World, membership: &Membership) {
-    let (topic, position) = (summary(world, membership).topic.unwrap(), 0);
+    let topic = summary(world, membership).topic.unwrap();
+    let position = 0;
     tell(world, CacheInput::NewEnvelope { topic, position });
 }
 
@@ -114,7 +115,8 @@ fn a_webhook_for_an_envelope_that_was_read_loads_nothing() {
     let (mut world, directs) = acquainted(1);
     wake(&mut world);
     let row = summary(&world, &directs[0]);
-    let (topic, position) = (row.topic.unwrap(), row.read_to.position);
+    let topic = row.topic.unwrap();
+    let position = row.read_to.position;
     tell(&mut world, CacheInput::NewEnvelope { topic, position });
     run(&mut world, TICK_MS);
     assert_eq!(loads(&world), 0);
@@ -286,7 +288,8 @@ fn groups(world: &World, count: usize) -> Vec<Membership> {
 fn a_party_with_many_due_conversations_does_not_delay_another() {
     let mut world = lazy(World::new(6));
     let per_party = Policy::default().cache_slots / PARTIES_TO_FILL_CACHE;
-    let (groups, direct) = (groups(&world, per_party + 2), world.membership(&[0, 5]));
+    let groups = groups(&world, per_party + 2);
+    let direct = world.membership(&[0, 5]);
     world.choose(0, Choice::Know(world.members[1].agent.card.clone()));
     for group in &groups {
         assert!(world.post(1, group, "hello"));
@@ -390,7 +393,8 @@ fn envelopes_that_a_recovery_reads_again_begin_no_quiet_time() {
 #[test]
 fn a_conversation_that_is_released_after_its_tick_stays_cached() {
     let mut world = lazy(world_of(&["owner", "eve", "eve"]));
-    let (direct, card) = (world.membership(&[0, 1]), world.members[2].agent.card.clone());
+    let direct = world.membership(&[0, 1]);
+    let card = world.members[2].agent.card.clone();
     assert!(world.post(0, &direct, "hello"));
     world.choose(0, Choice::Block(card.clone()));
     world.now_ms += QUIET_MS;

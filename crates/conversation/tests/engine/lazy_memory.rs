@@ -70,7 +70,9 @@ mod thorough {
             webhook(&mut world, direct);
         }
         run(&mut world, QUIET_MS);
-        let (mut now, mut most, mut seen) = (0, 0, Vec::new());
+        let mut now = 0;
+        let mut most = 0;
+        let mut seen = Vec::new();
         for event in &world.members[0].cache_events {
             match event {
                 CacheEvent::Loaded(id) if id != light.conversation_id() => {

@@ -81,13 +81,15 @@ fn cost(local: &Local, rows: &Snapshot) -> (u64, Vec<ChainMac>) {
 }
 
 fn with_mac(rows: &Snapshot, record: &CertifiedRecordRow, mac: ChainMac) -> Snapshot {
-    let (mut rows, state) = (rows.clone(), state_of(rows, record));
+    let state = state_of(rows, record);
+    let mut rows = rows.clone();
     rows.apply(&[ConversationStateRow { mac, ..state }.put()]);
     rows
 }
 
 fn with(rows: &Snapshot, record: &CertifiedRecordRow, change: impl FnOnce(&mut PackedRecord)) -> Snapshot {
-    let (mut rows, mut record) = (rows.clone(), record.clone());
+    let mut rows = rows.clone();
+    let mut record = record.clone();
     change(&mut record.packed);
     rows.apply(&[record.put()]);
     rows
@@ -154,10 +156,12 @@ fn the_content_of_an_old_record_must_be_what_was_signed() {
 fn any_changed_byte_of_a_covered_row_refuses_the_start() {
     let mut world = World::new(2);
     post(&mut world, RETAINED + 2);
-    let (local, rows) = (world.members[0].local(), world.members[0].store.snapshot());
+    let local = world.members[0].local();
+    let rows = world.members[0].store.snapshot();
     let record = rows.rows::<CertifiedRecordRow>().unwrap().remove(1);
     for index in 0..record.encode().len() {
-        let (mut spoilt, mut bytes) = (rows.clone(), record.encode());
+        let mut spoilt = rows.clone();
+        let mut bytes = record.encode();
         bytes[index] ^= 1;
         spoilt.insert(CertifiedRecordRow::TABLE, record.key(), bytes);
         assert!(start(&local, &spoilt).is_err(), "byte {index}");
@@ -204,7 +208,8 @@ fn an_earlier_mac_covers_only_its_own_records() {
     post(&mut world, RETAINED + 1);
     let earlier = rows_now(&world).rows::<ConversationStateRow>().unwrap()[0].mac;
     post(&mut world, 2);
-    let (local, rows) = (world.members[1].local(), rows_now(&world));
+    let local = world.members[1].local();
+    let rows = rows_now(&world);
     let record = rows.rows::<CertifiedRecordRow>().unwrap().remove(1);
     let rolled_back = with_mac(&rows, &record, earlier);
     let (covered, _) = cost(&local, &rows);
@@ -245,10 +250,8 @@ fn a_mac_holds_only_for_its_agent_and_its_accepted_versions() {
         history: WireVersions::of(versions),
         ..world.members[0].local()
     };
-    let (fewer, more) = (
-        with_versions(&[WIRE_VERSION]),
-        with_versions(&[WIRE_VERSION, SECOND_VERSION]),
-    );
+    let fewer = with_versions(&[WIRE_VERSION]);
+    let more = with_versions(&[WIRE_VERSION, SECOND_VERSION]);
     let replaced = cost(&fewer, &one).1.len() + cost(&more, &one).1.len();
     assert_eq!(replaced, 1, "the world's MAC is made under one of the two");
 }

@@ -269,14 +269,10 @@ fn a_foreign_repeated_or_misplaced_notice_stores_nothing() {
     world.crash(2);
     world.crash(3);
     let certified = world.history(0, &everyone)[0].record_core.post_intent().clone();
-    let (kept, of_another) = (
-        post(&world, &everyone, 1, 1, "kept"),
-        post(&world, &everyone, 2, 2, "forged"),
-    );
-    let (changed, elsewhere) = (
-        post(&world, &everyone, 1, 1, "changed"),
-        post(&world, &world.membership(&[0, 1]), 1, 3, "x"),
-    );
+    let kept = post(&world, &everyone, 1, 1, "kept");
+    let of_another = post(&world, &everyone, 2, 2, "forged");
+    let changed = post(&world, &everyone, 1, 1, "changed");
+    let elsewhere = post(&world, &world.membership(&[0, 1]), 1, 3, "x");
     announce(&mut world, &everyone, 1, &kept);
     world.settle();
     let stored = rows::<NoticeRow>(&world, 0);
@@ -430,7 +426,8 @@ fn a_stored_notice_that_contradicts_its_conversation_is_refused() {
         (1, &|row| row.post_id = PostId::from_bytes([9; 32])),
     ];
     for (index, change) in changes {
-        let (mut snapshot, mut row) = (world.members[1].store.snapshot(), stored[index].clone());
+        let mut snapshot = world.members[1].store.snapshot();
+        let mut row = stored[index].clone();
         change(&mut row);
         snapshot.insert(Table::Notices, row.key(), row.encode());
         let context = Context {

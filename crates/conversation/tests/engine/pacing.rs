@@ -33,7 +33,8 @@ fn flood_a_conversation(world: &mut World) {
     let membership = invite(world, &[50]);
     let topic = world.keys(&membership).topic().as_bytes().to_vec();
     for (bytes, count) in [(0, STRANGERS_BURST_MS as usize - 200), (45 * 1_024, 20 + 100)] {
-        let (topic, data) = (topic.clone(), vec![0; bytes]);
+        let topic = topic.clone();
+        let data = vec![0; bytes];
         flood(world, &Publication::new(topic, data), count);
     }
 }

@@ -43,7 +43,8 @@ static STORES: LazyLock<[Snapshot; 2]> = LazyLock::new(|| {
 /// Opens both members on those stores, after `change` has changed member 0's. It has loaded nothing yet.
 pub(crate) fn reopened(change: impl FnOnce(&mut Snapshot, &Key)) -> (World, Membership) {
     let mut world = World::new(2);
-    let (pair, mut stores) = (world.everyone(), STORES.clone());
+    let pair = world.everyone();
+    let mut stores = STORES.clone();
     change(&mut stores[0], &Key::of(pair.conversation_id()));
     // The new Router log begins at its start again.
     for (member, mut rows) in stores.into_iter().enumerate() {
@@ -110,7 +111,8 @@ fn start_whole(world: &World) -> Result<Engine, OpenError> {
 
 /// Scrubs member 0's store. Returns the number of steps, and the tables of the rows that were reported.
 fn scrub(world: &mut World) -> (usize, Vec<Table>) {
-    let (mut steps, mut cursor) = (0, None::<ScrubCursor>);
+    let mut steps = 0;
+    let mut cursor = None::<ScrubCursor>;
     world.members[0].cache_events.clear();
     while steps == 0 || cursor.is_some() {
         let step = world.drive(0, |engine, context| {
@@ -152,10 +154,8 @@ mod thorough {
                 .next()
         };
         assert_eq!(bytes(world.engine(0)).unwrap(), bytes(&whole).unwrap());
-        let (again, other) = (
-            world.send_once(0, &pair, "9", "mine"),
-            world.send_once(0, &pair, "9", "changed"),
-        );
+        let again = world.send_once(0, &pair, "9", "mine");
+        let other = world.send_once(0, &pair, "9", "changed");
         let chain = world.chain(1, &pair);
         assert_eq!(
             world.members[0].sent[&again].as_ref().unwrap().record_hash,

@@ -101,7 +101,8 @@ fn put<R: Row>(rows: &mut Snapshot, row: &R) {
 #[test]
 fn a_reused_post_id_is_ignored_in_a_record_a_successor_and_a_catch_up_page() {
     let mut conflict = Conflict::new();
-    let (everyone, record) = (conflict.everyone.clone(), conflict.certified.to_value());
+    let everyone = conflict.everyone.clone();
+    let record = conflict.certified.to_value();
     let copy = record.action_certified_record.clone();
     scenario::inject(&mut conflict.world, &everyone, 2, copy.clone());
     conflict.assert_ignored();
@@ -120,7 +121,8 @@ fn a_reused_post_id_is_ignored_in_a_record_a_successor_and_a_catch_up_page() {
 #[test]
 fn a_stored_chain_that_reuses_a_post_id_is_neither_read_nor_opened() {
     let conflict = Conflict::new();
-    let (rows, local) = (conflict.certified_store(), conflict.world.members[0].local());
+    let rows = conflict.certified_store();
+    let local = conflict.world.members[0].local();
     let reused = VerificationError::PostIdReused(conflict.action.post_intent().post_id).to_string();
     let read = history::read(
         &rows,

@@ -77,7 +77,8 @@ fn a_person_allows_the_invitations_of_a_known_user_until_a_block() {
 #[test]
 fn a_contact_wakes_before_its_first_post_and_in_the_groups_that_it_begins() {
     let mut world = World::new(3);
-    let (pair, group) = (world.membership(&[0, 1]), world.everyone());
+    let pair = world.membership(&[0, 1]);
+    let group = world.everyone();
     world.choose(0, Choice::Know(card(&world, 1)));
     assert_eq!(subscribed(&world, PERSON), [topic(&world, &pair)]);
     assert!(world.post(1, &group, "hello"));
@@ -90,7 +91,8 @@ fn a_contact_wakes_before_its_first_post_and_in_the_groups_that_it_begins() {
 #[test]
 fn a_group_with_a_blocked_member_wakes_a_program_but_no_person() {
     let mut world = World::new(3);
-    let (friend, group) = (world.membership(&[0, 1]), world.everyone());
+    let friend = world.membership(&[0, 1]);
+    let group = world.everyone();
     assert!(world.post(0, &group, "hello"));
     let before = subscribed(&world, PERSON);
     assert_eq!(before.len(), 3);
@@ -112,7 +114,8 @@ fn a_conversation_that_is_not_read_wakes_nobody() {
         policy.accept = Accept::Nobody;
         policy.contact_bytes = 1;
     });
-    let (waiting, used_up) = (world.membership(&[0, 1]), world.membership(&[0, 2]));
+    let waiting = world.membership(&[0, 1]);
+    let used_up = world.membership(&[0, 2]);
     assert!(!world.post(1, &waiting, "a request"));
     world.choose(0, Choice::Know(card(&world, 2)));
     assert_eq!(subscribed(&world, PERSON), [topic(&world, &used_up)]);
@@ -124,7 +127,8 @@ fn a_conversation_that_is_not_read_wakes_nobody() {
 #[test]
 fn a_newer_stranger_comes_after_a_contact_and_each_conversation_has_the_agents_own_key() {
     let mut world = World::new(3);
-    let (friend, stranger) = (world.membership(&[0, 1]), world.membership(&[0, 2]));
+    let friend = world.membership(&[0, 1]);
+    let stranger = world.membership(&[0, 2]);
     assert!(world.post(0, &friend, "hello") && world.post(2, &stranger, "hello"));
     let list = world.engine(0).push_topics(PushReceiver::Program);
     let keys: Vec<_> = list

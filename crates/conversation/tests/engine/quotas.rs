@@ -38,7 +38,8 @@ fn a_contacts_posts_wait_when_its_quota_is_used_up_and_both_sides_are_told() {
     know(&mut world, 1);
     know(&mut world, 2);
     let pair = world.membership(&[0, 1]);
-    let (conversation_id, agent_id) = (*pair.conversation_id(), world.members[0].id());
+    let conversation_id = *pair.conversation_id();
+    let agent_id = world.members[0].id();
     let certified = fill(&mut world, 1, &pair);
     assert!(certified > 1);
     assert_eq!(
@@ -158,7 +159,8 @@ fn the_post_that_uses_up_a_quota_also_stops_the_agents_other_conversations() {
         if is_known {
             know(&mut world, 1);
         }
-        let (pair, everyone) = (world.membership(&[0, 1]), world.everyone());
+        let pair = world.membership(&[0, 1]);
+        let everyone = world.everyone();
         assert!(world.post(1, &everyone, "first"));
         assert!((0..200).any(|_| !world.post(1, &pair, "more")));
         let used_up_by = world.engine(0).used_up_by(everyone.conversation_id());
@@ -170,7 +172,8 @@ fn the_post_that_uses_up_a_quota_also_stops_the_agents_other_conversations() {
 fn one_stranger_fills_only_its_own_part_until_the_owner_answers() {
     let mut world = World::new(3);
     world.set_policy(0, |policy| policy.beginner_bytes = SMALL);
-    let (pair, everyone) = (world.membership(&[0, 1]), world.everyone());
+    let pair = world.membership(&[0, 1]);
+    let everyone = world.everyone();
     assert!(fill(&mut world, 1, &pair) > 1);
     assert!(matches!(
         world.members[1].notices[..],
@@ -235,7 +238,8 @@ fn a_stranger_in_one_group_of_a_friend_does_not_stop_another() {
     let mut world = World::new(4);
     world.set_policy(0, |policy| policy.beginner_bytes = SMALL);
     know(&mut world, 1);
-    let (one, other) = (world.membership(&[0, 1, 2]), world.membership(&[0, 1, 3]));
+    let one = world.membership(&[0, 1, 2]);
+    let other = world.membership(&[0, 1, 3]);
     assert!(world.post(1, &one, "one") && world.post(1, &other, "other"));
     fill(&mut world, 2, &one);
     assert!(world.post(3, &other, "a guest") && world.post(1, &other, "goes on"));

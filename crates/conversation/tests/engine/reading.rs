@@ -57,7 +57,8 @@ fn page(
 /// Reads all items of a snapshot, in pages of at most `items_max`.
 fn all(world: &mut World, everyone: &Membership, first: HistoryPage, items_max: usize) -> Vec<CatchUpItem> {
     let mut items = first.items;
-    let (snapshot, mut next) = (first.snapshot, first.next);
+    let snapshot = first.snapshot;
+    let mut next = first.next;
     while next != snapshot.end {
         let start = HistoryStart::Cursor(next);
         let page = page(world, everyone, Some(snapshot), start, items_max).unwrap();

@@ -234,7 +234,8 @@ fn a_conversation_that_lacks_a_quorum_names_the_members_it_waits_for() {
         .filter(|member| *member != world.members[0].id())
         .collect();
     assert_eq!(stall.members, others);
-    let (anchored, current) = (router_instance(0), router_instance(1));
+    let anchored = router_instance(0);
+    let current = router_instance(1);
     let reason = RecoveryReason::RouterInstanceChanged { anchored, current };
     assert_eq!(
         status(&world, 0, &everyone),

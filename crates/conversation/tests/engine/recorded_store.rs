@@ -17,7 +17,8 @@ const STORE: &str = include_str!("../../../../tests/fixtures/store_v9.json");
 /// The engine's rows, and the shell's own values by name.
 fn recorded() -> (Snapshot, Vec<(String, String)>) {
     let recorded: Value = serde_json::from_str(STORE).unwrap();
-    let (mut rows, mut own) = (Snapshot::new(), Vec::new());
+    let mut rows = Snapshot::new();
+    let mut own = Vec::new();
     for (store, content) in recorded["stores"].as_object().unwrap() {
         for row in content.as_array().unwrap() {
             let text = row[1].as_str().unwrap().to_owned();

@@ -233,7 +233,8 @@ fn one_conversation_recovers_while_another_waits() {
     world.settle();
     assert_eq!(status(&world, 0, &pair), ConversationStatus::Recovered);
     assert_ne!(status(&world, 0, &everyone), ConversationStatus::Recovered);
-    let (here, there) = (world.send(1, &pair, "here"), world.send(1, &everyone, "there"));
+    let here = world.send(1, &pair, "here");
+    let there = world.send(1, &everyone, "there");
     world.settle();
     assert!(world.members[1].sent[&here].is_ok());
     assert!(!world.members[1].sent.contains_key(&there));

@@ -56,7 +56,8 @@ fn a_certified_post_asked_for_again_is_answered_at_once_with_its_record_after_a_
 #[test]
 fn a_post_of_this_id_with_another_content_or_address_is_refused_and_nothing_is_written() {
     let mut world = World::new(3);
-    let (pair, everyone) = (world.membership(&[0, 1]), world.everyone());
+    let pair = world.membership(&[0, 1]);
+    let everyone = world.everyone();
     world.send_as(Some(POST), 0, &pair, "once");
     let differs = Err(SendError::PostDiffers { post_id: POST });
     for _ in 0..2 {

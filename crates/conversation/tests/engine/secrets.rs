@@ -21,7 +21,8 @@ fn group(members: usize) -> (World, Membership) {
 
 /// `sender` invites `receiver` by hand, and `receiver` reads it.
 pub(crate) fn name(world: &mut World, sender: usize, receiver: usize, secret: Option<ConversationSecret>) {
-    let (everyone, card) = (world.everyone(), world.members[receiver].agent.card.clone());
+    let everyone = world.everyone();
+    let card = world.members[receiver].agent.card.clone();
     let from = &mut world.members[sender];
     let invitation = Invitation::sign(
         &everyone,

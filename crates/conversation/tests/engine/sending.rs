@@ -303,7 +303,8 @@ fn a_post_to_a_stored_conversation_is_bound_before_the_router_is_reached() {
             world.restart_router(1);
         }
         world.open(0);
-        let (request, begun_ms) = (world.send(0, &pair, "offline"), world.now_ms);
+        let request = world.send(0, &pair, "offline");
+        let begun_ms = world.now_ms;
         let post_id = world.members[0].bound[&request];
         let hash_in = |world: &World| world.engine(0).own_post_hash(pair.conversation_id(), post_id);
         let hash = hash_in(&world).unwrap();
@@ -392,7 +393,8 @@ fn a_restarted_router_makes_its_conversations_visibly_recovering_until_their_mem
     let request = world.send(1, &everyone, "during");
     world.settle();
     let conversation = *everyone.conversation_id();
-    let (anchored, current) = (router_instance(0), router_instance(1));
+    let anchored = router_instance(0);
+    let current = router_instance(1);
     let reason = RecoveryReason::RouterInstanceChanged { anchored, current };
     let recovering = ConversationStatus::Recovering { reason };
     assert_eq!(world.members[1].status[&conversation], recovering);
@@ -541,7 +543,8 @@ fn the_outcome_of_an_attempt_that_a_fence_interrupted_is_not_taken_for_that_of_t
         1,
         "nothing is offered before it is known"
     );
-    let (attempt, outcome) = (interrupted.attempt, SendOutcome::RetryIdentityUnknown);
+    let attempt = interrupted.attempt;
+    let outcome = SendOutcome::RetryIdentityUnknown;
     world.handle(0, Input::SendOutcome { attempt, outcome });
     world.settle();
     assert_eq!(world.members[0].fatal, None);

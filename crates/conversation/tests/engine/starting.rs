@@ -177,7 +177,8 @@ fn a_row_that_a_certified_record_has_replaced_refuses_the_start() {
         unfolded.rows::<StagedRecordRow>().unwrap()[0].put(),
         unfolded.rows::<EvidenceRow>().unwrap()[0].put(),
     ] {
-        let (mut rows, table) = (store.snapshot(), write.target().0);
+        let mut rows = store.snapshot();
+        let table = write.target().0;
         rows.apply(&[write]);
         assert_eq!(refused_at(&world.members[0].local(), &rows), table);
     }
@@ -270,7 +271,8 @@ fn a_vote_bound_to_another_conversation_or_membership_refuses_the_start() {
             |row| row.packed.votes[index].form = form,
         )
     };
-    let (id, hash) = (*everyone.conversation_id(), *everyone.hash());
+    let id = *everyone.conversation_id();
+    let hash = *everyone.hash();
     for is_text in [false, true] {
         for spoilt in [
             filed(*world.membership(&[1, 2]).conversation_id(), hash, index, is_text),

@@ -69,14 +69,16 @@ pub(crate) fn begin(world: &mut World, agents: &[usize]) -> Membership {
 
 /// Like [`begin`], with this text.
 pub(crate) fn begin_with(world: &mut World, agents: &[usize], text: &str) -> Membership {
-    let (conversation, author) = (with_agents(world, agents), Agent::new(agents[0]));
+    let conversation = with_agents(world, agents);
+    let author = Agent::new(agents[0]);
     let index = conversation
         .agents
         .iter()
         .position(|agent| agent.id() == author.id())
         .unwrap();
     let genesis = VerifiedRecordCore::of_action(conversation.genesis(conversation.intent(index, text)));
-    let (plaintext, mut randomness) = (proposal(&genesis.core().to_action()), SeededRandomness::new(999));
+    let plaintext = proposal(&genesis.core().to_action());
+    let mut randomness = SeededRandomness::new(999);
     let message = seal_outer_message(
         &plaintext,
         &conversation.membership,

@@ -82,7 +82,8 @@ fn a_post_without_room_is_not_signed_and_is_read_again_when_the_owner_accepts() 
 #[test]
 fn first_posts_that_are_finished_late_do_not_overfill_the_quota() {
     let mut world = with_quota(4, 600_000);
-    let (late, filler) = (world.membership(&[0, 1, 2]), world.membership(&[0, 3]));
+    let late = world.membership(&[0, 1, 2]);
+    let filler = world.membership(&[0, 3]);
     world.members[2].online = false;
     assert!(!world.post(1, &late, &long_text()));
     assert!(world.engine(0).locked_post(late.conversation_id()).is_some());

@@ -80,7 +80,8 @@ fn members_of_two_releases_share_one_history_in_which_each_post_has_its_authors_
     for (member, request) in [(0, first[0]), (1, first[1]), (2, more[0]), (3, more[1])] {
         assert!(world.members[member].sent[&request].is_ok(), "member {member}");
     }
-    let (old, new) = (WIRE_VERSION, SECOND_VERSION);
+    let old = WIRE_VERSION;
+    let new = SECOND_VERSION;
     let mut found = versions(&world, 0, &everyone);
     found.sort();
     let mut expected = [old, old, new, new];

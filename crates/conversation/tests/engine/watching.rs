@@ -74,10 +74,8 @@ fn invitations_are_bounded_and_the_beginner_with_the_most_loses_its_oldest() {
 #[test]
 fn an_invitation_that_does_not_verify_causes_no_commit_and_the_feed_moves_on() {
     let mut world = World::new(1);
-    let (card, named) = (
-        world.members[0].agent.card.clone(),
-        with_agents(&world, &[50]).membership,
-    );
+    let card = world.members[0].agent.card.clone();
+    let named = with_agents(&world, &[50]).membership;
     let mut randomness = SeededRandomness::new(1);
     let own_key = Invitation::sign(
         &named,
@@ -116,7 +114,8 @@ fn an_invitation_that_does_not_verify_causes_no_commit_and_the_feed_moves_on() {
         (seal(stolen_name), InvitationError::WrongSignature, 1),
     ] {
         world.router.append(envelope, None);
-        let (input, before) = (world.input(0, world.router.log.last().unwrap()), verifications());
+        let input = world.input(0, world.router.log.last().unwrap());
+        let before = verifications();
         let step = world.step(0, input.clone());
         assert_eq!(step.ignored, [error.into()]);
         assert!(step.transitions.is_empty() && step.effects.is_empty());

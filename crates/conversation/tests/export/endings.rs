@@ -28,7 +28,8 @@ fn head(records: u64) -> Head {
 }
 
 fn statement(members: usize, signer: usize, role: HeadRole, head: Head) -> Vec<u8> {
-    let (membership, pair) = (Conversation::new(members).membership, Conversation::new(2));
+    let membership = Conversation::new(members).membership;
+    let pair = Conversation::new(2);
     let signed = HeadStatement::sign(
         role,
         &membership,
@@ -99,7 +100,8 @@ fn the_states_in_a_timestamp_cannot_be_changed_or_removed() {
     let mut lines = signed_lines();
     lines[TIMESTAMP] = timestamp_with(&lines[..TIMESTAMP], &registry_key(), &[], STATES);
     assert_eq!(verify(&file(&lines)), Ok((3, 1)));
-    let (states, version) = (format!(r#""states":{STATES},"#), r#","version":4"#);
+    let states = format!(r#""states":{STATES},"#);
+    let version = r#","version":4"#;
     for (changes, problem) in [
         (vec![("retired", "active")], ExportProblem::ForeignTimestamp),
         (vec![("10-20", "10-22")], ExportProblem::ForeignTimestamp),
@@ -219,7 +221,8 @@ fn no_member_signs_twice_and_no_record_follows_a_signature() {
 
 #[test]
 fn a_timestamp_of_a_newer_key_needs_its_rotation() {
-    let (mut lines, newer) = (signed_lines(), AgentKey::from_seed([7; 32]));
+    let mut lines = signed_lines();
+    let newer = AgentKey::from_seed([7; 32]);
     lines[TIMESTAMP] = timestamp(&lines[..TIMESTAMP], &newer, &[]);
     assert_eq!(refused(&file(&lines)).1, ExportProblem::ForeignTimestamp);
     let rotation = sign_rotation(&registry_key(), &newer.public_key());

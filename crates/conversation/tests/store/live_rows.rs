@@ -147,7 +147,9 @@ fn a_writer_is_refused_after_another_has_committed_or_the_store_was_emptied() {
 #[test]
 fn a_malformed_journal_is_corruption_and_names_its_line() {
     let open = |name: &str, text: &str| {
-        let (table, key, bytes) = (Table::Journal, Key::of(name), text.into());
+        let table = Table::Journal;
+        let key = Key::of(name);
+        let bytes = text.into();
         let mut tables = Snapshot::new();
         tables.apply(&[Write::Put { table, key, bytes }]);
         MirroredRows::new(tables)
@@ -178,8 +180,10 @@ proptest! {
     // CONV-N01
     #[test]
     fn restarts_and_flushes_at_any_commit_change_no_row(steps in proptest::collection::vec(any::<(u8, u8, bool)>(), 1..40)) {
-        let (mut lazy, mut eager) = (Database::new(), Database::new());
-        let (mut pending, mut next) = (Vec::new(), 0);
+        let mut lazy = Database::new();
+        let mut eager = Database::new();
+        let mut pending = Vec::new();
+        let mut next = 0;
         for (what, flushes, restarts) in steps {
             let index = usize::from(what) % pending.len().max(1);
             let transition = match (what % 3, pending.get(index).copied()) {

@@ -89,7 +89,8 @@ fn every_row_of_the_recorded_store_is_written_back_unchanged() {
 fn a_certified_record_that_is_cut_extended_unordered_or_misfiled_is_corruption() {
     let store = super::store();
     let mut row: CertifiedRecordRow = super::rows(&store).remove(0);
-    let (key, bytes) = (row.key(), row.encode());
+    let key = row.key();
+    let bytes = row.encode();
     let is_refused = |key: &Key, bytes: &[u8]| CertifiedRecordRow::decode(key, bytes).is_err();
     assert!(!is_refused(&key, &bytes));
     assert!((0..bytes.len()).all(|length| is_refused(&key, &bytes[..length])));

@@ -203,10 +203,8 @@ fn a_request_is_its_senders_own_and_about_this_membership() {
     let history = story();
     let membership = &history.conversation.membership;
     let request = history.after(&history.genesis);
-    let (asker, other) = (
-        history.conversation.agent(1).id(),
-        history.conversation.agent(2).id(),
-    );
+    let asker = history.conversation.agent(1).id();
+    let other = history.conversation.agent(2).id();
     assert!(VerifiedCatchUpRequest::verify(request.clone(), &asker, membership).is_ok());
     assert!(VerifiedCatchUpRequest::verify(request.clone(), &other, membership).is_err());
     let of_another = tamper(&request, |json| {

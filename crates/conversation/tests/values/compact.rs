@@ -60,7 +60,8 @@ fn a_certified_record_of_two_takes_its_four_signatures_its_content_and_87_bytes(
 fn a_value_that_would_be_rebuilt_differently_has_no_compact_form() {
     let group = Conversation::new(2);
     let genesis = group.certified_genesis(0, "first");
-    let (head, anchor) = (*genesis.record().hash(), group.genesis_anchor().hash());
+    let head = *genesis.record().hash();
+    let anchor = group.genesis_anchor().hash();
     let of_next_version = PostIntent {
         sharness_version: SECOND_VERSION,
         ..group.intent(0, "second")
@@ -93,7 +94,9 @@ fn malformed_bytes_are_refused_with_their_problem() {
         bytes[place] = byte;
         problem(&bytes)
     };
-    let (author, content, votes) = (18, 85, bytes.len() - 129);
+    let author = 18;
+    let content = 85;
+    let votes = bytes.len() - 129;
     assert_eq!(with(0, 6), Problem::UnknownKind(6));
     assert_eq!(with(1, 2), Problem::UnknownKind(2));
     assert_eq!(with(author, 2), Problem::NoMember(2));

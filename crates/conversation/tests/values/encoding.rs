@@ -15,7 +15,8 @@ struct Samples {
 fn samples() -> Samples {
     let conversation = Conversation::new(2);
     let genesis = conversation.certified_genesis(0, "hello");
-    let (record, anchor) = (*genesis.record().hash(), *genesis.record().anchor_hash());
+    let record = *genesis.record().hash();
+    let anchor = *genesis.record().anchor_hash();
     let reanchor = conversation.reanchor(anchor, record, 1);
     let completed = conversation.completed_reanchor(reanchor.clone());
     let post = conversation.post(conversation.intent(1, "again"), record, *completed.anchor_hash());

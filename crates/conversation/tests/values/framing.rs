@@ -66,7 +66,8 @@ fn any_other_framing_of_a_message_is_refused() {
 #[test]
 fn short_contents_have_one_size_and_only_equal_ones_share_a_nonce() {
     let keys = keys();
-    let (yes, no) = (keys.seal(Epoch::NONE, b"yes"), keys.seal(Epoch::NONE, b"no"));
+    let yes = keys.seal(Epoch::NONE, b"yes");
+    let no = keys.seal(Epoch::NONE, b"no");
     assert_eq!(yes, keys.seal(Epoch::NONE, b"yes"));
     assert_ne!(keys.nonce_of(&yes), keys.nonce_of(&no));
     assert_eq!(yes.len(), no.len());

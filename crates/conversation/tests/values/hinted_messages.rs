@@ -19,7 +19,8 @@ const SHORT: u8 = 0x81;
 const SENDER: usize = 1;
 
 fn sign(group: &Conversation, plaintext: &Plaintext, version: WireVersion) -> EncodedSignedMessage {
-    let (agent, randomness) = (group.agent(SENDER), &mut SeededRandomness::new(1));
+    let agent = group.agent(SENDER);
+    let randomness = &mut SeededRandomness::new(1);
     seal_outer_message(
         &plaintext.encode(),
         &group.membership,
@@ -60,7 +61,8 @@ fn samples(group: &Conversation) -> Vec<(Plaintext, Hint, u8)> {
     let first = *genesis.record().hash();
     let body = group.reanchor(*genesis.record().anchor_hash(), first, 1);
     let action = group.post(group.intent(SENDER, "second"), first, body.hash());
-    let (action_hash, reanchor_vote) = (*action.hash(), group.reanchor_vote(SENDER, &body));
+    let action_hash = *action.hash();
+    let reanchor_vote = group.reanchor_vote(SENDER, &body);
     let proposal = ActionProposal {
         sharness_version: WIRE_VERSION,
         kind: ActionProposalKind,
@@ -153,7 +155,8 @@ fn a_message_of_another_version_than_the_membership_travels_packed() {
 #[test]
 fn a_short_form_is_refused_once_its_version_is_retired() {
     let group = Conversation::new(2);
-    let (message, agent) = (hinted(&group, &vote(&group), WIRE_VERSION), group.agent(0));
+    let message = hinted(&group, &vote(&group), WIRE_VERSION);
+    let agent = group.agent(0);
     let live = WireVersions::of(&[SECOND_VERSION]);
     assert_eq!(
         message.open(&group.membership, &agent.card, &agent.key, &live),

@@ -9,7 +9,8 @@ use conclave_crypto::randomness::SeededRandomness;
 use conclave_crypto::{AgentCard, EncodedAgentCard, WIRE_VERSION, canonical_json, invitation_topic};
 
 fn invite(conversation: &Conversation, sender: &Agent, receiver: &Agent, seed: u64) -> Invitation {
-    let (secret, mut randomness) = (conversation.keys().secret(), SeededRandomness::new(seed));
+    let secret = conversation.keys().secret();
+    let mut randomness = SeededRandomness::new(seed);
     Invitation::sign(
         &conversation.membership,
         Some(secret),
@@ -30,7 +31,8 @@ fn only_its_receiver_opens_an_invitation_even_to_the_largest_group() {
         )
     };
     let conversation = Conversation::of((0..MEMBERS_MAX).map(longest).collect());
-    let (sender, receiver) = (conversation.agent(1), conversation.agent(31));
+    let sender = conversation.agent(1);
+    let receiver = conversation.agent(31);
     let invitation = invite(&conversation, sender, receiver, 1);
     let sealed = seal_invitation(
         &invitation.encode(),
@@ -74,7 +76,8 @@ fn only_its_receiver_opens_an_invitation_even_to_the_largest_group() {
 #[test]
 fn the_signature_covers_the_receiver_and_every_field_and_a_repetition_differs() {
     let conversation = Conversation::new(3);
-    let (sender, receiver) = (conversation.agent(0), conversation.agent(1));
+    let sender = conversation.agent(0);
+    let receiver = conversation.agent(1);
     let invitation = invite(&conversation, sender, receiver, 1);
     assert_eq!(
         invitation.verify_signature(&conversation.agent(2).id()),
@@ -98,7 +101,8 @@ fn the_signature_covers_the_receiver_and_every_field_and_a_repetition_differs() 
 #[test]
 fn only_a_member_invites_only_another_member() {
     let conversation = Conversation::new(3);
-    let (member, stranger) = (conversation.agent(0), &Agent::new(9));
+    let member = conversation.agent(0);
+    let stranger = &Agent::new(9);
     for (sender, receiver) in [(member, stranger), (stranger, member), (member, member)] {
         let verified = invite(&conversation, sender, receiver, 1).verify(
             &receiver.card,
@@ -113,7 +117,8 @@ fn only_a_member_invites_only_another_member() {
 #[test]
 fn a_signed_invitation_is_refused_unless_its_cards_are_the_membership() {
     let conversation = Conversation::new(3);
-    let (sender, receiver) = (conversation.agent(0), conversation.agent(1));
+    let sender = conversation.agent(0);
+    let receiver = conversation.agent(1);
     let proper = invite(&conversation, sender, receiver, 1);
     let refusal = |change: &dyn Fn(&mut Invitation)| {
         let mut invitation = proper.clone();
@@ -159,11 +164,13 @@ fn a_signed_invitation_is_refused_unless_its_cards_are_the_membership() {
 #[test]
 fn a_misused_card_still_serves_its_owner_and_is_still_verified() {
     let conversation = Conversation::new(2);
-    let (sender, receiver) = (conversation.agent(0), conversation.agent(1));
+    let sender = conversation.agent(0);
+    let receiver = conversation.agent(1);
     let proper = invite(&conversation, sender, receiver, 1);
     let mut forged = proper.clone();
     forged.salt[0] ^= 1;
-    let (local, misused) = (&receiver.card, &mut MisusedCards::default());
+    let local = &receiver.card;
+    let misused = &mut MisusedCards::default();
     assert_eq!(
         forged.verify(local, &registry(), &history(), misused),
         Err(InvitationError::WrongSignature)

@@ -8,7 +8,8 @@ use serde_json::json;
 fn a_direct_message_is_addressed_by_its_author() {
     let conversation = Conversation::new(2);
     let record = conversation.certified_genesis(0, "hello");
-    let (author, recipient) = (conversation.agent(0), conversation.agent(1));
+    let author = conversation.agent(0);
+    let recipient = conversation.agent(1);
     let message = Message::for_recipient(&record, &conversation.membership, &recipient.id()).unwrap();
     let address = format!("agent:{}", author.card.agent_name());
     let expected = json!({

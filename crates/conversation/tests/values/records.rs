@@ -20,7 +20,8 @@ struct History {
 fn story() -> History {
     let conversation = Conversation::new(4);
     let genesis = conversation.certified_genesis(0, "hello");
-    let (record, anchor) = (*genesis.record().hash(), *genesis.record().anchor_hash());
+    let record = *genesis.record().hash();
+    let anchor = *genesis.record().anchor_hash();
     let reanchor = conversation.completed_reanchor(conversation.reanchor(anchor, record, 1));
     let post = conversation.post(conversation.intent(1, "again"), record, *reanchor.anchor_hash());
     let post = conversation.certified(post, reanchor.value().clone());

@@ -30,7 +30,8 @@ fn travels(conversation: &Conversation, plaintext: &Plaintext) {
         "{} bytes",
         bytes.len()
     );
-    let (sender, reader) = (conversation.agent(0), conversation.agent(31));
+    let sender = conversation.agent(0);
+    let reader = conversation.agent(31);
     let mut randomness = SeededRandomness::new(1);
     let message = seal_outer_message(
         &bytes,
@@ -80,7 +81,8 @@ fn the_plaintext_bounds_are_those_of_the_seal() {
 fn the_largest_page_with_a_reanchored_post_verifies_and_fits() {
     let conversation = largest_conversation();
     let genesis = conversation.certified_genesis(0, "hello");
-    let (record, anchor) = (*genesis.record().hash(), *genesis.record().anchor_hash());
+    let record = *genesis.record().hash();
+    let anchor = *genesis.record().anchor_hash();
     let reanchor = conversation.completed_reanchor(conversation.reanchor(anchor, record, 1));
     let intent = conversation.intent_of_content(1, largest_content());
     let post = conversation.post(intent, record, *reanchor.anchor_hash());
@@ -108,7 +110,8 @@ fn the_largest_page_with_genesis_verifies_and_fits() {
 fn the_largest_attestation_fits_as_evidence() {
     let conversation = largest_conversation();
     let genesis = conversation.certified_genesis(0, "hello");
-    let (record, anchor) = (*genesis.record().hash(), *genesis.record().anchor_hash());
+    let record = *genesis.record().hash();
+    let anchor = *genesis.record().anchor_hash();
     let completed = conversation.completed_reanchor(conversation.reanchor(anchor, record, 1));
     let request = conversation.catch_up_request(1, Some((record, anchor)));
     let item = completed.value().clone().into();

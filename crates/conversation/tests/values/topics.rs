@@ -72,11 +72,9 @@ fn the_topic_follows_from_the_secret_and_the_conversation() {
 #[test]
 fn a_topic_signature_is_valid_for_one_member_and_one_secret() {
     let conversation = Conversation::new(4);
-    let (membership, keys, signer) = (
-        &conversation.membership,
-        conversation.keys(),
-        conversation.agent(2),
-    );
+    let membership = &conversation.membership;
+    let keys = conversation.keys();
+    let signer = conversation.agent(2);
     let signature = TopicSignature::sign(membership, &keys, &signer.key).unwrap();
     assert_eq!(
         TopicContent::parse(&signature.encode()),
@@ -107,7 +105,8 @@ fn a_topic_signature_is_valid_for_one_member_and_one_secret() {
 #[test]
 fn a_notice_is_valid_for_one_member_and_one_length_of_history() {
     let conversation = Conversation::new(2);
-    let (membership, signer) = (&conversation.membership, conversation.agent(1));
+    let membership = &conversation.membership;
+    let signer = conversation.agent(1);
     let notice = FullNotice::sign(membership, 7, &signer.key).unwrap();
     assert_eq!(
         TopicContent::parse(&notice.encode()),
@@ -128,8 +127,10 @@ fn a_notice_is_valid_for_one_member_and_one_length_of_history() {
 // PUSH-230
 #[test]
 fn only_the_senders_key_for_the_topic_matches_the_hmac_of_a_waking_envelope() {
-    let (keys, other_keys) = (Conversation::new(2).keys(), Conversation::new(3).keys());
-    let (sender, receiver) = (Agent::new(0).key, Agent::new(1).key);
+    let keys = Conversation::new(2).keys();
+    let other_keys = Conversation::new(3).keys();
+    let sender = Agent::new(0).key;
+    let receiver = Agent::new(1).key;
     let envelope = keys.waking_publication(b"text", &PushKey::derive(&sender, &keys.topic()));
     let under = |key: &AgentKey, keys: &TopicKeys| {
         let hmac = Hmac::<Sha256>::new_from_slice(PushKey::derive(key, &keys.topic()).as_bytes()).unwrap();

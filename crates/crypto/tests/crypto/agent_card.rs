@@ -168,8 +168,10 @@ fn a_key_identifier_is_the_uri_of_a_thumbprint() {
 fn only_the_general_form_with_one_signature_is_a_card() {
     let text = String::from_utf8(CARD_A.to_vec()).unwrap();
     let value: serde_json::Value = serde_json::from_str(&text).unwrap();
-    let (payload, entry) = (&value["payload"], &value["signatures"][0]);
-    let (protected, signature) = (&entry["protected"], &entry["signature"]);
+    let payload = &value["payload"];
+    let entry = &value["signatures"][0];
+    let protected = &entry["protected"];
+    let signature = &entry["signature"];
     let compact = |part: &serde_json::Value| part.as_str().unwrap().to_owned();
     for wrong in [
         format!(

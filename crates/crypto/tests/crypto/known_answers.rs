@@ -103,7 +103,8 @@ fn a_card_of_a_mixed_order_key_verifies_and_its_cofactored_signature_does_not() 
 
 #[test]
 fn sealed_bodies_are_the_known_bytes() {
-    let (a, b) = (card_a(), card_b());
+    let a = card_a();
+    let b = card_b();
     let plaintext = b"sealed outer body";
     let alone = sealed_body::seal(
         plaintext,
@@ -128,7 +129,8 @@ fn sealed_bodies_are_the_known_bytes() {
 
 #[test]
 fn sealed_bodies_open_in_their_messages() {
-    let (a, b) = (card_a(), card_b());
+    let a = card_a();
+    let b = card_b();
     let message = message_of_a(&[b.agent_id(), a.agent_id()], 3, SEALED_BODY_A_B);
     assert_eq!(message.encoded().to_canonical_bytes().len(), 2_236);
     assert_eq!(

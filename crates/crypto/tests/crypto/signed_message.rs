@@ -23,11 +23,13 @@ fn two_recipients() -> Vec<u8> {
 
 #[test]
 fn recipients_are_sorted_by_the_signer_and_never_by_the_verifier() {
-    let (a, b) = (card_a().agent_id(), card_b().agent_id());
+    let a = card_a().agent_id();
+    let b = card_b().agent_id();
     assert_eq!(message_of_a(&[b, a], 4, b"").recipients(), [a, b]);
 
     let (header, payload) = jws_parts(&two_recipients());
-    let (a, b) = (format!("\"{a}\""), format!("\"{b}\""));
+    let a = format!("\"{a}\"");
+    let b = format!("\"{b}\"");
     let right = format!("[{a},{b}]");
     assert!(payload.contains(&right));
     for (list, accepted) in [
@@ -129,7 +131,8 @@ fn a_message_verifies_under_its_senders_very_card_alone() {
 
 #[test]
 fn a_message_is_rebuilt_from_its_parts_and_verifies_only_with_its_own_signature() {
-    let (card, recipients) = (card_a(), [card_a().agent_id()]);
+    let card = card_a();
+    let recipients = [card_a().agent_id()];
     let version = WIRE_VERSION;
     let sign =
         |body| SignedMessage::sign(&card, &key_a(), &recipients, message_id(1), body, version).unwrap();
@@ -182,8 +185,10 @@ fn any_single_change_is_refused() {
         conclave_crypto::base64url::decode_array(value["signatures"][0]["signature"].as_str().unwrap())
             .unwrap();
     let encode = |text: &str| conclave_crypto::base64url::encode(text.as_bytes());
-    let (a, b) = (card_a(), card_b());
-    let (id_a, id_b) = (a.agent_id().to_string(), b.agent_id().to_string());
+    let a = card_a();
+    let b = card_b();
+    let id_a = a.agent_id().to_string();
+    let id_b = b.agent_id().to_string();
     assert!(verifies(&jws_text(
         &encode(&payload),
         &encode(&header),

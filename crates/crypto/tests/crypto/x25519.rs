@@ -57,7 +57,8 @@ fn a_thousand_iterations_reach_the_value_of_rfc_7748() {
 #[test]
 fn wycheproof_agrees_on_every_exchange() {
     let set = xdh::TestSet::load(xdh::TestName::X25519).unwrap();
-    let (mut tests, mut refused) = (0, 0);
+    let mut tests = 0;
+    let mut refused = 0;
     for test in set.test_groups.into_iter().flat_map(|group| group.tests) {
         let secret = test.private_key.as_ref().try_into().unwrap();
         let public = test.public_key.as_ref().try_into().unwrap();

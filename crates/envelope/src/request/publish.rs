@@ -42,7 +42,8 @@ const ACTION_MEMORY_BYTES: usize = 256;
 #[must_use]
 pub fn overhead_bytes(encoded: &Bytes) -> usize {
     let entries = Entries::new(encoded.clone(), ENVELOPES_FIELD_NUMBER).map_while(Result::ok);
-    let (mut envelopes, mut actions) = (0, 0);
+    let mut envelopes = 0;
+    let mut actions = 0;
     for entry in entries.take(ENVELOPES_MAX as usize) {
         envelopes += 1;
         actions += count_actions(&entry);
@@ -241,7 +242,8 @@ fn check_wire_length(wire_bytes: u64, limits: &Limits) -> Result<(), PublishFail
 /// because decoded actions can take over 100 times their wire size and exhaust the isolate's memory. An envelope that
 /// is also over the size limit is reported as too large.
 fn check_actions(index: usize, envelope: &Bytes, limits: &Limits) -> Result<(), PublishFailure> {
-    let (actions, max) = (count_actions(envelope) as u64, limits.max_envelope_bytes);
+    let actions = count_actions(envelope) as u64;
+    let max = limits.max_envelope_bytes;
     if actions <= max / MIN_SIGNED_ACTION_BYTES {
         return Ok(());
     }
@@ -305,10 +307,8 @@ impl<'a> PublishBuilder<'a> {
             let message = format!("the request has more than {ACTIONS_MAX} identity actions");
             return Err(PublishFailure::too_large(None, message));
         }
-        let (length, max) = (
-            decoded.envelope().encoded_len() as u64,
-            self.limits.max_envelope_bytes,
-        );
+        let length = decoded.envelope().encoded_len() as u64;
+        let max = self.limits.max_envelope_bytes;
         if length > max {
             let message = format!(
                 "envelope {index} has {length} bytes re-encoded, more than max_envelope_bytes, {max}"
@@ -319,7 +319,8 @@ impl<'a> PublishBuilder<'a> {
             .map_err(|refused: Refused| PublishFailure::not_admitted(index, refused.reason(), refused))?;
         if let Some(Unchecked::IdentityUpdate(update)) = admitted.unchecked() {
             self.actions += update.actions.len();
-            let (count, max) = (count_wallet_signatures(update), self.limits.max_scw_signatures);
+            let count = count_wallet_signatures(update);
+            let max = self.limits.max_scw_signatures;
             if count as u64 > u64::from(max) {
                 let message = format!(
                     "envelope {index} has {count} wallet signatures, more than max_scw_signatures, {max}"
@@ -340,14 +341,16 @@ impl<'a> PublishBuilder<'a> {
 
     /// Checks the request's total size and number of topics.
     fn check_whole(&self) -> Result<(), PublishFailure> {
-        let (length, max) = (self.reencoded_bytes, self.limits.max_request_bytes);
+        let length = self.reencoded_bytes;
+        let max = self.limits.max_request_bytes;
         if length > max {
             let message =
                 format!("the request has {length} bytes re-encoded, more than max_request_bytes, {max}");
             return Err(PublishFailure::too_large(None, message));
         }
         let topics: BTreeSet<&Topic> = self.envelopes.iter().map(Admitted::topic).collect();
-        let (topics, max) = (topics.len(), self.limits.max_publish_topics);
+        let topics = topics.len();
+        let max = self.limits.max_publish_topics;
         if topics as u64 > u64::from(max) {
             let message = format!("the request has {topics} topics, more than max_publish_topics, {max}");
             return Err(PublishFailure::too_large(None, message));

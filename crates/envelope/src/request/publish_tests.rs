@@ -61,7 +61,8 @@ fn index_and_reason(failure: &PublishFailure) -> (Option<u32>, Reason) {
 // API-221, API-222
 #[test]
 fn duplicates_within_a_request_keep_their_place_and_name_their_first_copy() {
-    let (a, b) = (welcome(1, b"a"), welcome(1, b"b"));
+    let a = welcome(1, b"a");
+    let b = welcome(1, b"b");
     let elsewhere = welcome(2, b"a");
     let publish = admit(
         &[a.clone(), b.clone(), a.clone(), elsewhere, b, a],
@@ -278,7 +279,8 @@ fn the_re_encoded_length_counts_the_framing_of_every_envelope() {
 #[test]
 fn a_wire_form_shorter_than_ours_is_measured_as_ours() {
     // We encode a negative enum value in ten bytes, but a client may send only the low five.
-    let (head, short) = (&[0x0a, 32][..], [0x20, 0xff, 0xff, 0xff, 0xff, 0x0f]);
+    let head = &[0x0a, 32][..];
+    let short = [0x20, 0xff, 0xff, 0xff, 0xff, 0x0f];
     let v1 = [head, &[7; 32], &short].concat();
     let wrap =
         |tag: u8, inner: &[u8]| [&[tag, u8::try_from(inner.len()).expect("short")][..], inner].concat();

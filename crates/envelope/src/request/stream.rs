@@ -81,7 +81,8 @@ const REMOVES_FIELD_NUMBER: u32 = 3;
 /// # Errors
 /// [`RequestFailure::Undecodable`], and [`RequestFailure::TooMany`] for an update with more entries than it may have.
 pub fn decode_frame(encoded: Bytes, limits: &Limits) -> Result<SubscribeRequest, RequestFailure> {
-    let (mut adds, mut removes) = (0, 0);
+    let mut adds = 0;
+    let mut removes = 0;
     // Protobuf merges repeated `update` fields, so add up their entries.
     for update in Entries::new(encoded.clone(), UPDATE_FIELD_NUMBER).flatten() {
         adds += count_entries(&update, ADDS_FIELD_NUMBER);

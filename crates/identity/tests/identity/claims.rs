@@ -30,7 +30,8 @@ fn handles(log: &mut Log) -> Vec<String> {
 fn any_member_claims_and_the_inbox_keeps_every_handle() {
     let owner = Account::new(1);
     let (mut log, inbox) = opened_by(&owner);
-    let (installation, passkey) = (Installation::new(2), Passkey::new(3));
+    let installation = Installation::new(2);
+    let passkey = Passkey::new(3);
     let steps = [Step::Add(&installation, &owner), Step::Add(&passkey, &owner)];
     log.publish(&update(&inbox, 2, &steps)).expect("it adds");
     for (time, handle, by) in [
@@ -61,7 +62,8 @@ fn any_member_claims_and_the_inbox_keeps_every_handle() {
 // API-230, IDENT-081
 #[test]
 fn only_members_claim() {
-    let (owner, recovery) = (Account::new(1), Account::new(2));
+    let owner = Account::new(1);
+    let recovery = Account::new(2);
     let (mut log, inbox) = opened_by(&owner);
     log.publish(&update(
         &inbox,

@@ -32,7 +32,8 @@ fn state_error(log: &mut Log, inbox: &str, time: u64, steps: &[Step<'_>]) -> Sta
 fn an_account_or_a_passkey_adds_every_kind_and_an_installation_all_but_installations() {
     let owner = Account::new(1);
     let (mut log, inbox) = opened_by(&owner);
-    let (passkey, installation) = (Passkey::new(2), Installation::new(3));
+    let passkey = Passkey::new(2);
+    let installation = Installation::new(3);
     for (time, step) in [
         (2, Step::Add(&passkey, &owner)),
         (3, Step::Add(&installation, &passkey)),
@@ -127,7 +128,8 @@ fn an_inbox_opens_once_by_its_own_identifier_and_under_its_own_id() {
 fn only_the_recovery_identifier_revokes_and_names_its_successor() {
     let owner = Account::new(1);
     let (mut log, inbox) = opened_by(&owner);
-    let (member, next) = (Account::new(2), Passkey::new(3));
+    let member = Account::new(2);
+    let next = Passkey::new(3);
     log.publish(&update(&inbox, 2, &[Step::Add(&member, &owner)]))
         .expect("it adds");
     let revoke = |by| [Step::Revoke(owner.identifier(), by)];
@@ -166,10 +168,13 @@ fn only_the_recovery_identifier_revokes_and_names_its_successor() {
 // API-230
 #[test]
 fn revoking_a_member_takes_the_installations_it_added_and_no_one_else() {
-    let (owner, member) = (Account::new(1), Account::new(2));
+    let owner = Account::new(1);
+    let member = Account::new(2);
     let (mut log, inbox) = opened_by(&owner);
-    let (own, others) = (Installation::new(3), Installation::new(4));
-    let (added_passkey, below) = (Passkey::new(5), Passkey::new(6));
+    let own = Installation::new(3);
+    let others = Installation::new(4);
+    let added_passkey = Passkey::new(5);
+    let below = Passkey::new(6);
     log.publish(&update(
         &inbox,
         2,
@@ -394,7 +399,8 @@ fn a_retired_signature_beside_a_listed_one_is_not_seen() {
 // API-230, IDENT-091
 #[test]
 fn recovery_moves_only_to_a_current_member() {
-    let (owner, next) = (Account::new(1), Account::new(2));
+    let owner = Account::new(1);
+    let next = Account::new(2);
     let (mut log, inbox) = opened_by(&owner);
     let add = || Step::Add(&next, &owner);
     let hand_over = || Step::Recovery(next.identifier(), &owner);

@@ -117,7 +117,8 @@ fn an_outage_does_not_stop_an_inbox_whose_stored_updates_a_wallet_signed() {
 // API-230
 #[test]
 fn a_wallet_signs_on_the_chain_it_was_added_on() {
-    let (here, there) = (Wallet::new(10, 0x11), Wallet::new(11, 0x11));
+    let here = Wallet::new(10, 0x11);
+    let there = Wallet::new(11, 0x11);
     let inbox = inbox_of(&here);
     let mut log = Log::default();
     log.publish(&create(&here)).expect("sound");
@@ -219,7 +220,8 @@ fn a_wallet_signature_has_at_most_47_232_bytes() {
 // API-230, IDENT-090
 #[test]
 fn an_approval_is_used_once_however_it_is_encoded() {
-    let (owner, member) = (Wallet::new(10, 0x11), Wallet::new(10, 0x22));
+    let owner = Wallet::new(10, 0x11);
+    let member = Wallet::new(10, 0x22);
     let inbox = inbox_of(&owner);
     fn actions<'a>(owner: &'a dyn Signer, member: &'a dyn Signer) -> [Step<'a>; 4] {
         [

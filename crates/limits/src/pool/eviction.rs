@@ -149,7 +149,8 @@ impl State {
         for (holder, victim) in self.evictable(id, is_in_reach) {
             by_holder.entry(holder).or_default().push(victim);
         }
-        let (mut all_stalled, mut rivals) = (Vec::new(), Vec::new());
+        let mut all_stalled = Vec::new();
+        let mut rivals = Vec::new();
         for (holder, victims) in by_holder {
             let patience_ns = self.patience_ns(&victims, now_ns);
             let (mut stalled, moving) = split_stalled(victims, patience_ns, now_ns);

@@ -76,7 +76,8 @@ impl Dispatcher {
         let has_inviter = events.iter().any(|event| event.inviter().is_some());
         let parameters = [topic.into(), kind.into(), WAITING_MAX.into(), has_inviter.into()];
         for row in sql.query(SUBSCRIBERS, &parameters)? {
-            let (id, subscriber) = (row.blob(0)?, subscriber_of(&row)?);
+            let id = row.blob(0)?;
+            let subscriber = subscriber_of(&row)?;
             if let Some(key) = subscriber.allowlist_key(topic) {
                 let start = seen.max(subscriber.start);
                 let invitations = events.iter().copied().filter(|event| event.sequence_id > start);

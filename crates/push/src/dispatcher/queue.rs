@@ -139,7 +139,8 @@ mod tests {
 
     #[test]
     fn one_waiting_recipient_that_keeps_moving_never_fills_the_queue() {
-        let (mut queue, mut most) = (Queue::default(), 0);
+        let mut queue = Queue::default();
+        let mut most = 0;
         for host in 0..2 * READ_AHEAD_MAX {
             let moved = Candidate {
                 recipient: Bytes::new(),

@@ -150,7 +150,8 @@ impl Dispatcher {
             let rows = sql.query(statement, &[Value::Blob(topic.clone()), recipient.key()]);
             rows.map(|rows| !rows.is_empty())
         };
-        let (mut added, mut removed) = (0, Vec::new());
+        let mut added = 0;
+        let mut removed = Vec::new();
         for (index, add) in update.changes.adds.iter().enumerate() {
             if !is_stored(&add.topic)? {
                 added += 1;

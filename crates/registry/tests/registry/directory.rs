@@ -67,7 +67,9 @@ fn a_list_pages_through_every_card_in_the_order_of_decoded_ids() {
         })
         .collect();
     wanted.sort_unstable();
-    let (mut met, mut pages, mut after_agent_id) = (Vec::new(), Vec::new(), None);
+    let mut met = Vec::new();
+    let mut pages = Vec::new();
+    let mut after_agent_id = None;
     loop {
         let page = call::<List>(&registry, &ListRequest { after_agent_id }).unwrap();
         met.extend(

@@ -20,7 +20,8 @@ fn dana() -> UserId {
 fn tables_with_dana(sql: &impl Sql) -> Vec<String> {
     let columns = "SELECT t.name, c.name FROM sqlite_master t, pragma_table_info(t.name) c WHERE t.type = 'table' ORDER BY 1";
     let found = sql.query(columns, &[]).unwrap().into_iter().filter_map(|row| {
-        let (table, column) = (row.text(0).unwrap(), row.text(1).unwrap());
+        let table = row.text(0).unwrap();
+        let column = row.text(1).unwrap();
         let search = format!("SELECT 1 FROM {table} WHERE instr(CAST({column} AS BLOB), ?)");
         let rows = sql.query(&search, &[DANA.as_bytes().into()]).unwrap();
         (!rows.is_empty()).then(|| table.to_owned())

@@ -29,10 +29,8 @@ fn token(registry: &TestRegistry, name: &str) -> Result<String, Status> {
 #[test]
 fn a_token_registers_its_own_name_once_before_it_expires() {
     let registry = registry_with(|configuration| configuration.policy = NamePolicy::Token);
-    let (replaced, valid) = (
-        token(&registry, "alice").unwrap(),
-        token(&registry, "alice").unwrap(),
-    );
+    let replaced = token(&registry, "alice").unwrap();
+    let valid = token(&registry, "alice").unwrap();
     let valid = Some(valid.as_str());
     for (name, token, seconds) in [
         ("alice", None, 0),

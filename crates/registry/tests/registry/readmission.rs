@@ -12,7 +12,8 @@ use conclave_proto::conclave::registry::v1::{
 
 #[test]
 fn a_lost_device_returns_with_its_card_and_date_as_one_of_the_five_active_ones() {
-    let (lost, restored) = (registry(), registry());
+    let lost = registry();
+    let restored = registry();
     let [mut devices, _] = [&restored, &lost]
         .map(|registry| Vec::from_iter((0..5).map(|number| new_device(registry, DANA, number))));
     let young = new_device(&lost, DANA, 5);
@@ -41,7 +42,8 @@ fn a_lost_device_returns_with_its_card_and_date_as_one_of_the_five_active_ones()
 
 #[test]
 fn a_card_of_another_registry_another_user_or_a_program_is_not_taken() {
-    let (lost, restored) = (registry(), registry());
+    let lost = registry();
+    let restored = registry();
     let foreign = registry_with(|configuration| configuration.signing_seed = Some([8; 32]));
     let mut named = call_of(None, 3, "shop", Some(DANA));
     named.has_users = false;
@@ -57,7 +59,8 @@ fn a_card_of_another_registry_another_user_or_a_program_is_not_taken() {
 
 #[test]
 fn a_suspended_device_returns_only_when_the_suspension_is_lifted() {
-    let (young, restored) = (new_device(&registry(), DANA, 1), registry());
+    let young = new_device(&registry(), DANA, 1);
+    let restored = registry();
     for caller in [
         CallerId::user(&DANA.parse().unwrap()),
         CallerId::agent(young.agent_id()),
@@ -73,7 +76,8 @@ fn a_suspended_device_returns_only_when_the_suspension_is_lifted() {
 #[test]
 fn a_card_whose_name_or_key_another_card_has_by_now_is_refused() {
     // Two Registries that have written as many rows draw the same id, and so make the same name.
-    let (young, same_name) = (new_device(&registry(), DANA, 1), registry());
+    let young = new_device(&registry(), DANA, 1);
+    let same_name = registry();
     assert_eq!(new_device(&same_name, "erin", 2).agent_name(), young.agent_name());
     assert_eq!(open(&same_name, DANA, &young, 0), Err(Code::NotFound));
 

@@ -47,7 +47,8 @@ pub(crate) fn describe(
     configuration: &Configuration,
     now_ms: u64,
 ) -> Result<Value, SqlError> {
-    let (progress, settings) = (Progress::load(sql)?, &configuration.archive);
+    let progress = Progress::load(sql)?;
+    let settings = &configuration.archive;
     let is_on = settings.capacity_mib > 0;
     let oldest_ms = progress.oldest_ms.filter(|_| is_on);
     let lag_seconds = oldest_ms.map_or(0, |oldest_ms| {

@@ -26,7 +26,8 @@ impl Search {
         store: &Store<P>,
         configuration: &Configuration,
     ) -> Result<(), Status> {
-        let (sql, (location, after)) = (platform.sql(), self.0.borrow().clone());
+        let sql = platform.sql();
+        let (location, after) = self.0.borrow().clone();
         let Some(mut names) = store.list(location, &after).await? else {
             let statement = "UPDATE archive SET is_restored = 0, restore_label = ?";
             let label = configuration.restored.as_str();

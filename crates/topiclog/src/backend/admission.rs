@@ -120,7 +120,8 @@ impl<P: Platform> Backend<P> {
     }
 
     async fn proven_agent(&self, proof: &str, caller: &Caller) -> Result<ProvenAgent, Status> {
-        let (callers, now_ns) = (self.callers(), self.platform.now_ns());
+        let callers = self.callers();
+        let now_ns = self.platform.now_ns();
         let now_seconds = now_ns / 1_000_000_000;
         if proof.len() <= PROOF_BYTES_MAX
             && let Some(proven) = callers.borrow_mut().proofs.get(proof, now_seconds)

@@ -75,7 +75,8 @@ impl<P: Platform> Download<P> {
         if self.sent >= self.length {
             return Ok(None);
         }
-        let (backend, context) = (&self.backend, &self.context);
+        let backend = &self.backend;
+        let context = &self.context;
         let length = self
             .memory
             .with(|lease, ()| next_step(lease, self.length - self.sent));
@@ -115,7 +116,8 @@ impl<P: Platform> Backend<P> {
             let length = request.content_digest.len();
             Status::invalid_argument(format!("content_digest has {length} bytes, not 32"))
         })?;
-        let (length, max_bytes) = (request.content_length, settings.max_bytes);
+        let length = request.content_length;
+        let max_bytes = settings.max_bytes;
         if !(1..=max_bytes.into()).contains(&length) {
             return Err(Status::invalid_argument(format!(
                 "content_length is {length}, not 1 to {max_bytes}"
@@ -229,7 +231,8 @@ impl<P: Platform> Backend<P> {
         context: &CallContext,
     ) -> Result<(), Status> {
         let wrong_length = || Status::invalid_argument(format!("the body does not have {length} bytes"));
-        let (mut hash, mut rest) = (Sha256::new(), length);
+        let mut hash = Sha256::new();
+        let mut rest = length;
         let mut memory = self.acquire_for_transfer(0, context).await?;
         while rest > 0 {
             let wanted = Wanted {

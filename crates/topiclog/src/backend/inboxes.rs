@@ -19,7 +19,8 @@ impl<P: Platform> Backend<P> {
         context: &CallContext,
     ) -> Result<Vec<u8>, Status> {
         let request = decode_lookup(message, &self.configuration.limits).map_err(|error| invalid(&error))?;
-        let (mut claims, mut associations) = (BTreeSet::new(), BTreeSet::new());
+        let mut claims = BTreeSet::new();
+        let mut associations = BTreeSet::new();
         let mut keys = Vec::with_capacity(request.requests.len());
         for (index, entry) in request.requests.iter().enumerate() {
             let lookup = LookupKey::parse(&entry.identifier, entry.identifier_kind).map_err(
@@ -35,7 +36,8 @@ impl<P: Platform> Backend<P> {
                 LookupKey::Nothing => None,
             });
         }
-        let (claims, associations) = (Vec::from_iter(claims), Vec::from_iter(associations));
+        let claims = Vec::from_iter(claims);
+        let associations = Vec::from_iter(associations);
         let found = self.resolve(&claims, &associations, context).await?;
         let responses = request
             .requests

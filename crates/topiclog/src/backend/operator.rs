@@ -187,7 +187,8 @@ impl<P: Platform> Backend<P> {
     async fn begin_backup(&self) -> Result<Body, Status> {
         let objects = self.wake_objects().await?;
         let keys = self.registry_keys().await?;
-        let (backup, shards) = (self.new_id(), self.routing.shard_count());
+        let backup = self.new_id();
+        let shards = self.routing.shard_count();
         let deadline_ms = host::pause_ms_max(shards);
         let pause = Step::BackupPause {
             backup: backup.clone(),

@@ -43,7 +43,9 @@ pub(super) fn count_envelopes(mut request: &[u8]) -> Option<usize> {
 /// RESOURCE_EXHAUSTED at a rate limit, and PERMISSION_DENIED for an invitation from a caller that is no agent.
 pub(super) fn charge(meter: &Meter, caller: &Caller, envelopes: &[Admitted]) -> Result<(), Status> {
     meter.spend(Category::Publish, envelopes.len().max(1))?;
-    let (mut invitations, mut updates, mut wallet_signatures) = (0, 0, 0);
+    let mut invitations = 0;
+    let mut updates = 0;
+    let mut wallet_signatures = 0;
     for envelope in envelopes {
         invitations += usize::from(invitation_topic::owner(envelope.topic().as_bytes()).is_some());
         if let Some(Unchecked::IdentityUpdate(update)) = envelope.unchecked() {

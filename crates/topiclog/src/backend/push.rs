@@ -79,7 +79,8 @@ impl<P: Platform> Backend<P> {
     }
 
     async fn update_subscriptions(&self, message: Bytes, context: &CallContext) -> Result<Vec<u8>, Status> {
-        let (request, meter) = (request::decode_update(message)?, self.meter(&context.caller));
+        let request = request::decode_update(message)?;
+        let meter = self.meter(&context.caller);
         // An update without adds renews its recipient, which is a write too.
         meter.spend(Category::Push, request.adds.len().max(1))?;
         let added = Vec::from_iter(

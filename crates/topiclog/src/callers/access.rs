@@ -95,7 +95,8 @@ mod tests {
 
     #[test]
     fn a_late_answer_or_a_failed_read_leaves_the_list_unchanged() {
-        let (mut cache, caller) = (AccessCache::default(), CallerId::api_key("app"));
+        let mut cache = AccessCache::default();
+        let caller = CallerId::api_key("app");
         cache.end_read(
             2,
             Some(AccessList {

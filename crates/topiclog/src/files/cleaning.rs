@@ -56,7 +56,8 @@ impl<P: ObjectPlatform> Storage<'_, P> {
     }
 
     fn remove_expired(&self) -> Result<(), SqlError> {
-        let (sql, now_ms) = (self.platform.sql(), self.now_ms());
+        let sql = self.platform.sql();
+        let now_ms = self.now_ms();
         if tickets::next_due_ms(sql)?.is_some_and(|due_ms| due_ms <= now_ms) {
             tickets::prune(sql, now_ms)?;
             budget::prune(sql, now_ms)?;
@@ -103,7 +104,8 @@ impl Cleaning {
 
     /// Runs one step, if one is due, and sets the alarm for the next.
     pub(super) async fn run<P: ObjectPlatform>(&self, storage: &Storage<'_, P>) {
-        let (now_ms, due_ms) = (storage.now_ms(), storage.next_due_ms().unwrap_or(Some(0)));
+        let now_ms = storage.now_ms();
+        let due_ms = storage.next_due_ms().unwrap_or(Some(0));
         if due_ms.is_some_and(|due_ms| due_ms.max(self.not_before_ms.get()) <= now_ms) {
             self.not_before_ms.set(u64::MAX);
             // Set the retry alarm first, in case the object crashes during the step.

@@ -106,7 +106,8 @@ impl<P: ObjectPlatform> Files<P> {
                 removed.map(|is_deleted| json!({ "deleted": u8::from(is_deleted) }))
             }
             Command::EraseUser { user, .. } => {
-                let (sql, payer) = (self.platform.sql(), CallerId::user(user));
+                let sql = self.platform.sql();
+                let payer = CallerId::user(user);
                 let erased =
                     tickets::erase(sql, payer.as_str()).and_then(|()| budget::erase(sql, payer.as_str()));
                 erased.map(|()| json!({}))
@@ -134,7 +135,9 @@ impl<P: ObjectPlatform> Files<P> {
     }
 
     fn begin(&self, request: &Begin) -> Result<Encoded, Status> {
-        let (sql, index, digest) = (self.platform.sql(), self.index(), &request.digest[..]);
+        let sql = self.platform.sql();
+        let index = self.index();
+        let digest = &request.digest[..];
         let allowed = tickets::find(sql, &request.secret, digest, self.now_ms())
             .map_err(from_sql_error)?
             .ok_or_else(|| Status::permission_denied("the upload was not created, or its time is over"))?;

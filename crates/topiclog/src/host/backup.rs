@@ -34,7 +34,8 @@ pub const fn pause_ms_max(shard_count: u32) -> u32 {
 impl<P: ObjectPlatform> Host<P> {
     /// Takes a snapshot and pauses the program. Replaces an earlier backup, which may have been abandoned.
     pub(super) fn pause(&self, id: &str, shards: u32) -> Result<(), Status> {
-        let (running, sql) = (self.running()?, self.platform.sql());
+        let running = self.running()?;
+        let sql = self.platform.sql();
         self.job()?.check_no_reshard()?;
         if self.job()?.id != id {
             let job = Job {
@@ -73,7 +74,8 @@ impl<P: ObjectPlatform> Host<P> {
 
     /// Reads one page of the snapshot, with its checksum and the cursor of the next page.
     pub(super) async fn read_page(&self, id: &str, cursor: &[u8]) -> Result<Body, Status> {
-        let (job, sql) = (self.backup_of(id)?, self.platform.sql());
+        let job = self.backup_of(id)?;
+        let sql = self.platform.sql();
         if job.phase != Phase::Readable {
             return Err(no_backup());
         }

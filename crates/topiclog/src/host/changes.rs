@@ -50,8 +50,10 @@ impl<'a, S: Sql> ChangeLog<'a, S> {
         }
         let mut changes = Changes::default();
         for table in &self.tables {
-            let (name, shadow) = (quote(&table.name), shadow(table));
-            let (columns, key) = (list("live.", &table.columns), list("mark.", table.key()));
+            let name = quote(&table.name);
+            let shadow = shadow(table);
+            let columns = list("live.", &table.columns);
+            let key = list("mark.", table.key());
             let same_key = same_key(table);
             let present = format!(
                 "SELECT {columns} FROM {shadow} AS mark CROSS JOIN {name} AS live ON {same_key} WHERE _existed = 2"
@@ -60,7 +62,8 @@ impl<'a, S: Sql> ChangeLog<'a, S> {
                 "SELECT {key} FROM {shadow} AS mark \
                  WHERE _existed = 2 AND NOT EXISTS (SELECT 1 FROM {name} AS live WHERE {same_key})"
             );
-            let (present, deleted) = (self.sql.query(&present, &[])?, self.sql.query(&deleted, &[])?);
+            let present = self.sql.query(&present, &[])?;
+            let deleted = self.sql.query(&deleted, &[])?;
             changes.count += (present.len() + deleted.len()) as u64;
             changes
                 .rows
@@ -107,7 +110,8 @@ impl<'a, S: Sql> ChangeLog<'a, S> {
         let mut room = self.page_room;
         self.sql.transaction(|| {
             for table in &self.tables {
-                let (shadow, key) = (shadow(table), list("", table.key()));
+                let shadow = shadow(table);
+                let key = list("", table.key());
                 let statement = format!(
                     "UPDATE {shadow} SET _existed = 2 WHERE (_existed, {key}) IN \
                      (SELECT _existed, {key} FROM {shadow} WHERE _existed < 2 ORDER BY _existed, {key} LIMIT ?)"

@@ -56,7 +56,8 @@ impl<P: ObjectPlatform> Host<P> {
     /// Sends the snapshot's page at `cursor`.
     pub(super) async fn send_snapshot(&self, plan: &Plan, cursor: &[u8], bytes: u64) -> Result<(), Status> {
         self.check_page_source()?;
-        let (sql, mut cursor) = (self.platform.sql(), decode_message::<BackupCursor>(cursor)?);
+        let sql = self.platform.sql();
+        let mut cursor = decode_message::<BackupCursor>(cursor)?;
         let page = pages::read(sql, split::copied_tables(), &mut cursor, self.page_room())
             .map_err(from_sql_error)?;
         if !self.send_page(plan, &page, &[]).await? {

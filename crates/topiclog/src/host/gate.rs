@@ -68,7 +68,8 @@ impl<P: ObjectPlatform> Gate<P> {
     /// Holds back all output until [`Gate::resume`], or for `limit_ms` at most.
     pub(super) fn pause(&self, limit_ms: u32) {
         let signal = Signal::new();
-        let (gate, resumed) = (self.clone(), signal.dropped.clone());
+        let gate = self.clone();
+        let resumed = signal.dropped.clone();
         self.state.pause.replace(Some(signal));
         self.spawn(async move {
             if let Either::Right(_) = select(resumed, pin!(gate.platform.delay(limit_ms))).await {
@@ -168,7 +169,8 @@ impl<P: ObjectPlatform> Platform for Gate<P> {
     }
 
     fn spawn(&self, task: impl Future<Output = ()> + 'static) {
-        let (gate, task) = (self.clone(), task.boxed_local());
+        let gate = self.clone();
+        let task = task.boxed_local();
         self.platform.spawn(async move {
             gate.unless_stopped(task).await;
         });

@@ -265,7 +265,8 @@ impl<P: ObjectPlatform> Host<P> {
         request: Bytes,
         command: Option<&Command>,
     ) -> Result<Answered<Encoded>, Status> {
-        let (running, bytes) = (self.running()?, request.len());
+        let running = self.running()?;
+        let bytes = request.len();
         let work = pin!(async {
             match (&running.program, command) {
                 (Program::Archive, _) => volume::handle(self.platform.sql(), method, request).into(),
@@ -288,7 +289,8 @@ impl<P: ObjectPlatform> Host<P> {
 
     /// Reports the object's size and state, even if its program cannot run.
     fn inspect(&self) -> Result<Body, Status> {
-        let (error, job) = (self.open().err().map(|status| status.message), self.job()?);
+        let error = self.open().err().map(|status| status.message);
+        let job = self.job()?;
         let state = match error {
             _ if job.is_restore() => "restoring",
             Some(_) => "failing",
@@ -347,7 +349,8 @@ impl<P: ObjectPlatform> Host<P> {
     }
 
     fn open_program(&self) -> Result<Running<P>, Status> {
-        let (gate, configuration) = (Gate::new(self.platform.clone()), Rc::clone(&self.configuration));
+        let gate = Gate::new(self.platform.clone());
+        let configuration = Rc::clone(&self.configuration);
         let access = self.job()?.access();
         let program = match self.name {
             ObjectName::Shard(index) => {

@@ -31,7 +31,8 @@ impl<P: ObjectPlatform> Host<P> {
     /// Runs a step. A step that the object has passed changes nothing.
     pub(super) async fn reshard(&self, request: Bytes) -> Result<Body, Status> {
         let (Request { plan, step }, data) = reshard::decode(Body::decode(request)?)?;
-        let (plan, sql) = (&plan, self.platform.sql());
+        let plan = &plan;
+        let sql = self.platform.sql();
         let stage = self.stage(plan)?;
         // Also for a step that changes nothing: shard 0 may have sent its rows long before the others. But in the pause only
         // progress counts, so that a command which keeps failing cannot prolong it.
@@ -183,7 +184,8 @@ impl<P: ObjectPlatform> Host<P> {
     }
 
     fn prune(&self, plan: &Plan, cursor: prune::Cursor, deleted: u64) -> Result<(), Status> {
-        let (running, sql) = (self.running()?, self.platform.sql());
+        let running = self.running()?;
+        let sql = self.platform.sql();
         // A crash between the two transactions only repeats a scan, which then finds nothing to delete.
         let (next, count) =
             prune::step(sql, cursor, &Routing::initial(plan.to), self.index()).map_err(from_sql_error)?;
@@ -200,7 +202,8 @@ impl<P: ObjectPlatform> Host<P> {
     }
 
     fn end(&self, plan: &Plan, stage: Option<Stage>) -> Result<(), Status> {
-        let (over, sql) = (Job::over(&plan.id), self.platform.sql());
+        let over = Job::over(&plan.id);
+        let sql = self.platform.sql();
         match stage {
             // The id keeps a late `Join` out. Another job is left alone.
             None if self.job()?.phase == Phase::Over => self.advance(over, &|| Ok(())),

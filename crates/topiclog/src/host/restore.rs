@@ -37,7 +37,8 @@ impl<P: ObjectPlatform> Host<P> {
         shard_count: u32,
         known: HighWater,
     ) -> Result<Body, Status> {
-        let (previous, sql) = (self.job()?, self.platform.sql());
+        let previous = self.job()?;
+        let sql = self.platform.sql();
         previous.check_no_reshard()?;
         // Expected: an empty or damaged object has neither value, and must still be restored.
         let own = HighWater {
@@ -76,7 +77,8 @@ impl<P: ObjectPlatform> Host<P> {
 
     /// Writes the next page, which came in pieces if `page` is empty. A repeated page changes nothing.
     pub(super) async fn write_page(&self, id: &str, sha256: &str, page: &Bytes) -> Result<(), Status> {
-        let (job, sql) = (self.restore_of(id)?, self.platform.sql());
+        let job = self.restore_of(id)?;
+        let sql = self.platform.sql();
         let page = if page.is_empty() {
             self.pieces.take().finish(sha256)?
         } else if checksum(page) == sha256 {

@@ -39,7 +39,8 @@ pub(super) fn discard(sql: &impl Sql) -> Result<(), SqlError> {
 /// Selects `expressions` from the first `limit` rows of the snapshot, in key order. They must begin with the key. With
 /// `is_continued`, the statement's parameters are the key to start after.
 pub(super) fn select(table: &Table, expressions: &str, is_continued: bool, limit: u32) -> String {
-    let (key, shadow) = (list("", table.key()), shadow(table));
+    let key = list("", table.key());
+    let shadow = shadow(table);
     let after = match is_continued {
         true => format!("AND ({key}) > ({})", parameters(table.key().len())),
         false => String::new(),
@@ -66,7 +67,8 @@ pub(super) fn shadow(table: &Table) -> String {
 
 /// The condition that the shadow records no change of the key of `row`, except one that the log has claimed.
 fn is_unchanged(table: &Table, row: &str) -> String {
-    let (key, of_row) = (list("", table.key()), list(row, table.key()));
+    let key = list("", table.key());
+    let of_row = list(row, table.key());
     format!(
         "NOT EXISTS (SELECT 1 FROM {} WHERE _existed IN (0, 1) AND ({key}) = ({of_row}))",
         shadow(table)
@@ -75,10 +77,13 @@ fn is_unchanged(table: &Table, row: &str) -> String {
 
 /// The statements that create a table's shadow and triggers.
 fn recording(table: &Table) -> Vec<String> {
-    let (name, shadow) = (quote(&table.name), shadow(table));
-    let (key, columns) = (list("", table.key()), list("", &table.columns));
+    let name = quote(&table.name);
+    let shadow = shadow(table);
+    let key = list("", table.key());
+    let columns = list("", &table.columns);
     let save = |row: &str| {
-        let (of_row, unchanged) = (list(row, table.key()), is_unchanged(table, row));
+        let of_row = list(row, table.key());
+        let unchanged = is_unchanged(table, row);
         format!(
             "INSERT INTO {shadow} SELECT 1, {columns} FROM {name} WHERE ({key}) = ({of_row}) AND {unchanged};"
         )

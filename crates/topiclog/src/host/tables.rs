@@ -34,7 +34,8 @@ impl Table {
             name: name.to_owned(),
             declared_type: declared_type.to_owned(),
         };
-        let (mut columns, mut key_length) = (Vec::new(), 0);
+        let mut columns = Vec::new();
+        let mut key_length = 0;
         for row in sql.query(statement, &[name.as_str().into()])? {
             columns.push(column(row.text(0)?, row.text(1)?));
             key_length += usize::from(row.unsigned(2)? > 0);

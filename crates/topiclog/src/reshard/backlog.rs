@@ -76,7 +76,8 @@ mod tests {
 
     /// Whether a parent is ever stuck, if each page has ten changes and its counts give `counts`.
     fn gets_stuck(counts: &[u64]) -> bool {
-        let (mut backlog, mut counts) = (Backlog::Short, counts.iter());
+        let mut backlog = Backlog::Short;
+        let mut counts = counts.iter();
         while counts.len() > 0 && !matches!(backlog, Backlog::Stuck { .. }) {
             let Ok(next) = backlog.after_page(10, || Ok::<_, Infallible>(*counts.next().expect("a count")));
             backlog = next;

@@ -170,7 +170,9 @@ impl Session {
         if is_waiting || self.updates.is_ended || !self.may_read_ahead(PAGE_BYTES) {
             return;
         }
-        let (mut link_index, mut asked, mut positions) = (None, Vec::new(), Vec::new());
+        let mut link_index = None;
+        let mut asked = Vec::new();
+        let mut positions = Vec::new();
         while asked.len() < READ_TOPICS
             && let Some(id) = self.registrations.next_turn()
         {

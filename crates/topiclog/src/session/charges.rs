@@ -91,7 +91,8 @@ impl Charges {
     /// Pays for `bytes` of new envelopes that a shard has sent in vain. An error ends the stream, because
     /// [muting](super::muting) stops only one topic of one stream at a time.
     pub(super) fn pay_skipped(&self, bytes: usize) -> Result<(), Status> {
-        let (category, kib) = (Category::Transfer(Flow::Skipped), bytes.div_ceil(1_024));
+        let category = Category::Transfer(Flow::Skipped);
+        let kib = bytes.div_ceil(1_024);
         self.meter.spend(category, kib).inspect_err(|_| {
             if self.meter.delay_ms(category, 1) < SKIPPED_OVERDRAFT_MS_MAX {
                 self.meter.overdraw(Flow::Skipped, kib);

@@ -228,7 +228,8 @@ impl Session {
     /// Grows the lease for `bytes` more output. It must leave as much room as the whole queue takes, so the longest
     /// queues of a caller stop growing first.
     fn grow(&mut self, bytes: usize) -> bool {
-        let (units, spare) = (self.memory_bytes(bytes), self.output.bytes() + bytes);
+        let units = self.memory_bytes(bytes);
+        let spare = self.output.bytes() + bytes;
         self.memory.lease.try_resize(units, spare as u64)
     }
 

@@ -185,7 +185,8 @@ impl Output {
 
     /// Takes the next frame, encoded.
     pub(super) fn pop_frame(&mut self) -> Option<Frame> {
-        let (mut envelopes, mut length) = (Vec::new(), FRAME_OVERHEAD_BYTES);
+        let mut envelopes = Vec::new();
+        let mut length = FRAME_OVERHEAD_BYTES;
         while let Some(item) = self.items.pop_front() {
             match item {
                 Item::Frame(frame) if envelopes.is_empty() => {

@@ -102,7 +102,9 @@ mod tests {
 
     #[test]
     fn closed_streams_get_nothing_and_their_topics_do_not_pile_up() {
-        let (mut interests, lasting, passing) = (Interests::default(), SocketId(1), SocketId(2));
+        let mut interests = Interests::default();
+        let lasting = SocketId(1);
+        let passing = SocketId(2);
         interests.open(lasting);
         (0..30).for_each(|topic| interests.add(lasting, &[topic]));
         for _ in 0..100 {

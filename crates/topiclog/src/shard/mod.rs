@@ -229,7 +229,8 @@ impl<P: ObjectPlatform> Shard<P> {
 
     async fn newest(&self, request: NewestRequest) -> Result<StoredNewest, Status> {
         self.deployment_record.ensure().await?;
-        let (full, max_bytes) = (request.include_full_envelope, request.max_bytes);
+        let full = request.include_full_envelope;
+        let max_bytes = request.max_bytes;
         let mut results = read::newest(self.platform.sql(), &request.topics, full, max_bytes)
             .map_err(status::from_sql_error)??;
         let mut bodies = results

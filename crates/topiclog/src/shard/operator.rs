@@ -68,7 +68,8 @@ fn run(sql: &impl Sql, command: &Command) -> Result<Body, Status> {
 /// reported with its running total, which the cursor carries.
 fn largest_topics(sql: &impl Sql, mut cursor: [u64; 4], limit: usize) -> Result<Body, SqlError> {
     let [after_topic, after_id, envelopes_before, bytes_before] = cursor;
-    let (mut topics, mut scanned) = (Vec::new(), 0);
+    let mut topics = Vec::new();
+    let mut scanned = 0;
     for row in sql.query(
         SCAN,
         &[
@@ -77,7 +78,9 @@ fn largest_topics(sql: &impl Sql, mut cursor: [u64; 4], limit: usize) -> Result<
             SCAN_ROWS.into(),
         ],
     )? {
-        let (topic_id, mut envelopes, mut bytes) = (row.unsigned(0)?, row.unsigned(2)?, row.unsigned(3)?);
+        let topic_id = row.unsigned(0)?;
+        let mut envelopes = row.unsigned(2)?;
+        let mut bytes = row.unsigned(3)?;
         scanned += envelopes;
         if topic_id == after_topic {
             envelopes = envelopes.saturating_add(envelopes_before);
@@ -99,7 +102,9 @@ fn largest_callers(sql: &impl Sql) -> Result<Body, SqlError> {
     let statement = "SELECT caller, envelopes, bytes FROM usage \
          WHERE topic = x'' AND is_permanent = 0 ORDER BY bytes DESC LIMIT ?";
     let entry = |row: &Row| {
-        let (caller, envelopes, bytes) = (row.text(0)?, row.unsigned(1)?, row.unsigned(2)?);
+        let caller = row.text(0)?;
+        let envelopes = row.unsigned(1)?;
+        let bytes = row.unsigned(2)?;
         Ok(json!({ "caller": caller, "envelopes": envelopes, "bytes": bytes }))
     };
     let rows = sql.query(statement, &[CALLERS_MAX.into()])?;

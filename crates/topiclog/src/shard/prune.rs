@@ -53,7 +53,9 @@ fn envelopes(
     shard: u32,
 ) -> Result<(Option<Cursor>, u64), SqlError> {
     let scan = "SELECT seq, topic_id, length(body) FROM envelope WHERE seq > ? ORDER BY seq LIMIT ?";
-    let (mut ids, mut topics, mut bytes) = (Vec::new(), Vec::new(), 0);
+    let mut ids = Vec::new();
+    let mut topics = Vec::new();
+    let mut bytes = 0;
     for row in sql.query(scan, &integers([after, STEP_ROWS.into()])?)? {
         ids.push(row.unsigned(0)?);
         topics.push(row.integer(1)?);
@@ -106,10 +108,8 @@ fn keys(
         return Ok(start_of(keyed_tables().next()));
     };
     let scan = format!("SELECT DISTINCT {key} FROM {name} WHERE {key} > ? ORDER BY {key} LIMIT {STEP_ROWS}");
-    let (found, delete) = (
-        sql.query(&scan, &[after.into()])?,
-        format!("DELETE FROM {name} WHERE {key} = ?"),
-    );
+    let found = sql.query(&scan, &[after.into()])?;
+    let delete = format!("DELETE FROM {name} WHERE {key} = ?");
     for row in &found {
         if routing.shard_of(&row.blob(0)?) != shard {
             sql.execute(&delete, &[Value::Blob(row.blob(0)?)])?;

@@ -153,7 +153,9 @@ impl<P: ObjectPlatform> Shard<P> {
 
 /// Reads the events of the next hand-over, and their ids.
 fn oldest_events(sql: &impl Sql) -> Result<(Vec<u64>, Vec<Event>), SqlError> {
-    let (mut ids, mut events, mut bytes) = (Vec::new(), Vec::new(), 0);
+    let mut ids = Vec::new();
+    let mut events = Vec::new();
+    let mut bytes = 0;
     let statement = "SELECT seq, event FROM push_event ORDER BY seq LIMIT ?";
     for row in sql.query(statement, &[HAND_OVER_EVENTS.into()])? {
         let sequence_id = row.unsigned(0)?;

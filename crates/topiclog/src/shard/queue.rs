@@ -247,8 +247,12 @@ impl Queue {
 
     /// Takes the next batch or prepare, and parks blocked entries.
     pub(super) fn next(&mut self, locks: &LockTable) -> Next {
-        let (mut batch, mut envelopes, mut bytes) = (Vec::new(), 0, 0);
-        let (mut first_caller, mut is_shared, mut work) = (None, false, 0);
+        let mut batch = Vec::new();
+        let mut envelopes = 0;
+        let mut bytes = 0;
+        let mut first_caller = None;
+        let mut is_shared = false;
+        let mut work = 0;
         while let Some(entry) = self.waiting.pop_front() {
             let is_free = self.is_free(&entry, locks);
             if let Item::Prepare(preparing) = entry.item {

@@ -194,7 +194,9 @@ impl<'a> MeasuredPage<'a> {
         for positions in std::iter::once(first).chain(rest.chunks(TOPICS_PER_STATEMENT)) {
             let list = Value::from(positions_to_json(positions));
             let size = measure(sql, &list, room + 1, bounds.max_bytes - page.bytes())?;
-            let (eligible, fitting, bytes) = (size.unsigned(0)?, size.unsigned(1)?, size.unsigned(2)?);
+            let eligible = size.unsigned(0)?;
+            let fitting = size.unsigned(1)?;
+            let bytes = size.unsigned(2)?;
             let count = eligible.min(room).min(fitting);
             if count > 0 {
                 page.parts.push(Part {

@@ -90,12 +90,14 @@ fn choose<'a>(mut candidates: &'a [Candidate], request: &Read, run_max: usize) -
     let listed_topics = candidates
         .get(ROWS_MAX as usize - 1)
         .map_or(request.positions.len() as u64, |last| last.topic_index);
-    let (mut choices, mut bytes) = (Vec::new(), 0);
+    let mut choices = Vec::new();
+    let mut bytes = 0;
     for topic_index in 0..listed_topics {
         let (own, rest) =
             candidates.split_at(candidates.partition_point(|row| row.topic_index == topic_index));
         candidates = rest;
-        let (mut count, mut run_bytes) = (0, 0);
+        let mut count = 0;
+        let mut run_bytes = 0;
         for row in own.iter().take(run_max) {
             if count > 0 && run_bytes + row.body_bytes > request.max_topic_bytes {
                 break;

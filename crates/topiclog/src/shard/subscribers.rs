@@ -181,7 +181,8 @@ fn to_stored(fresh: &Fresh) -> StoredEnvelope {
 }
 
 fn encode_pushes<'a>(links: impl Iterator<Item = &'a Link>) -> Vec<Vec<u8>> {
-    let (mut pushes, mut bytes) = (vec![Push::default()], 0);
+    let mut pushes = vec![Push::default()];
+    let mut bytes = 0;
     for link in links {
         let length = link.stored.as_ref().map_or(0, |stored| stored.envelope.len());
         if bytes + length > PUSH_BYTES_MAX && bytes > 0 {

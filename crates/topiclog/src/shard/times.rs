@@ -53,7 +53,8 @@ impl Times {
 
     /// Records the times of new envelopes. Call it last in the transaction that stores them.
     pub(super) fn note(&self, sql: &impl Sql, fresh: &[Fresh], now_ns: u64) -> Result<(), SqlError> {
-        let (mut timeline, mut newest) = (self.timeline.get(), self.newest.get());
+        let mut timeline = self.timeline.get();
+        let mut newest = self.newest.get();
         for Fresh { receipt, .. } in fresh {
             timeline.note(receipt.server_ns, now_ns);
             newest = newest.max((receipt.sequence_id, receipt.server_ns));

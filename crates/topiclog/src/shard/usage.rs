@@ -237,7 +237,8 @@ impl<P: ObjectPlatform> Shard<P> {
         amount: Amount,
         steps: u64,
     ) -> Result<(), SqlError> {
-        let (sql, now_ms) = (self.platform.sql(), self.platform.now_ns() / NS_PER_MS);
+        let sql = self.platform.sql();
+        let now_ms = self.platform.now_ns() / NS_PER_MS;
         if now_ms.abs_diff(self.usage.pruned_ms.get()) > DAY_MS {
             self.usage.pruned_ms.set(now_ms);
             let oldest_ms = Value::integer(now_ms.saturating_sub(ROW_KEPT_MS))?;

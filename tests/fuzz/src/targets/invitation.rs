@@ -24,7 +24,8 @@ pub fn verifies_once_signed(data: &[u8]) -> bool {
         return false;
     };
     assert_eq!(invitation.encode(), data);
-    let (sender, receiver) = (GROUP.agent(0), GROUP.agent(RECEIVER));
+    let sender = GROUP.agent(0);
+    let receiver = GROUP.agent(RECEIVER);
     invitation.signature = sender.key.sign(&invitation.signed_bytes(&receiver.id()));
     let Ok((membership, signer)) = invitation.verify(
         &receiver.card,

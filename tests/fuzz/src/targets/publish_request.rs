@@ -17,7 +17,8 @@ pub fn run(data: &[u8]) {
             },
         )
     };
-    let (contract, both) = (decode(Editions::Contract), decode(Editions::Both));
+    let contract = decode(Editions::Contract);
+    let both = decode(Editions::Both);
     assert!(contract.is_err() || contract == both);
     let Ok(publish) = both else { return };
     for (_, admitted) in publish.distinct() {

@@ -12,7 +12,9 @@ use super::outer_message::GROUP;
 
 /// Reads the input as a summary. Checks that it never opens without a signature, and that it opens to its plaintext with one.
 pub fn run(summary: &[u8]) {
-    let (membership, sender, reader) = (&GROUP.membership, GROUP.agent(1), GROUP.agent(2));
+    let membership = &GROUP.membership;
+    let sender = GROUP.agent(1);
+    let reader = GROUP.agent(2);
     let open = |message: HintedMessage| message.open(membership, &reader.card, &reader.key, &history());
     let randomness = &mut SeededRandomness::new(0);
     let plaintext = compact::unpack(summary, membership).ok();

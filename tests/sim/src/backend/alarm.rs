@@ -23,7 +23,8 @@ impl Object {
         if self.armed_ms.replace(Some(at_ms)) == Some(at_ms) {
             return;
         }
-        let (object, world) = (Rc::clone(self), Rc::clone(world));
+        let object = Rc::clone(self);
+        let world = Rc::clone(world);
         let wait_ms = at_ms.saturating_sub(self.clock_ns(&world) / MILLI_NS);
         let late_ms = match world.strikes(Fault::Alarm) {
             true => world.random.between(1, 30_000),

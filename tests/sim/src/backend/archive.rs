@@ -89,7 +89,9 @@ pub(super) fn flaws(world: &World) -> Vec<String> {
             row.unsigned(1).expect("a size"),
         )
     };
-    let (mut flaws, mut needed, mut stored) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
+    let mut flaws = Vec::new();
+    let mut needed = BTreeMap::new();
+    let mut stored = BTreeMap::new();
     for object in world.objects() {
         let disk = &object.disk;
         if matches!(object.name, ObjectName::Archive { .. }) && disk.has_table("chunk") {

@@ -41,7 +41,8 @@ pub(super) struct Folder {
 impl Folder {
     async fn request<T: 'static>(&self, run: impl Fn(&mut Files) -> T + 'static) -> Result<T, CallError> {
         let (sender, answer) = oneshot::channel();
-        let (world, owner) = (Rc::clone(&self.world), self.owner);
+        let world = Rc::clone(&self.world);
+        let owner = self.owner;
         world.bucket.requests.update(|count| count + 1);
         // A task of its own, so that the request outlives a crash of its sender.
         self.world.executor.spawn(async move {

@@ -131,7 +131,8 @@ impl Client {
         mut positions: Vec<(Bytes, u64)>,
         limit: u32,
     ) -> Vec<EnvelopeMeta> {
-        let (mut all, mut limit) = (Vec::new(), limit);
+        let mut all = Vec::new();
+        let mut limit = limit;
         loop {
             match self.query(&positions, limit).await {
                 Ok((metas, has_more)) => {

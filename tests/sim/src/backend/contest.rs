@@ -36,11 +36,13 @@ const STORE_DEADLINE_MS: u32 = 20_000;
 /// Updates one or two inboxes, in one publish or in two concurrent publishes that claim the same handle.
 pub(super) async fn run(client: &Client, plan: &Plan) {
     let random = &client.world.random;
-    let (one, other) = (*random.pick(&plan.inboxes), *random.pick(&plan.inboxes));
+    let one = *random.pick(&plan.inboxes);
+    let other = *random.pick(&plan.inboxes);
     match random.below(3) {
         0 => {
             let handle = random.pick(&plan.handles);
-            let (one, other) = ([one], [other]);
+            let one = [one];
+            let other = [other];
             let claiming = |inboxes| add(client, plan, inboxes, Some(handle));
             join(claiming(&one), claiming(&other)).await;
         }
@@ -51,7 +53,8 @@ pub(super) async fn run(client: &Client, plan: &Plan) {
 
 /// Updates `inboxes`, claiming `claimed` or sometimes a random handle. Sometimes adds a group message.
 async fn add(client: &Client, plan: &Plan, inboxes: &[Destination], claimed: Option<&Bytes>) {
-    let (mut conditions, mut request) = (Vec::new(), StoreRequest::default());
+    let mut conditions = Vec::new();
+    let mut request = StoreRequest::default();
     for (index, inbox) in (0u32..).zip(inboxes.iter().copied()) {
         let topic = inbox.topic();
         let log = client.read_to_end(vec![(topic.clone(), 0)], 5).await;

@@ -65,7 +65,8 @@ impl Object {
         let (sender, receiver) = oneshot::channel();
         let method = method.to_owned();
         let run = self.open(world);
-        let (gate, gate_world) = (Rc::clone(&run), Rc::clone(world));
+        let gate = Rc::clone(&run);
+        let gate_world = Rc::clone(world);
         self.start(world, &run, Work::Request, async move {
             let Some(host) = gate.program() else { return };
             let answer = host.call(&method, request.into()).await.encode();
@@ -107,7 +108,9 @@ impl Object {
         kind: Work,
         work: impl Future<Output = T> + 'static,
     ) -> impl Future<Output = Option<T>> + 'static {
-        let (object, world, run) = (Rc::clone(self), Rc::clone(world), Rc::clone(run));
+        let object = Rc::clone(self);
+        let world = Rc::clone(world);
+        let run = Rc::clone(run);
         let busy = run.begin(kind);
         let mut work = Box::pin(work);
         let mut is_registered = false;
@@ -144,7 +147,9 @@ impl Object {
         if run.view.durable() == run.view.written() || run.is_flushing.replace(true) {
             return;
         }
-        let (object, world, run) = (Rc::clone(self), Rc::clone(world), Rc::clone(run));
+        let object = Rc::clone(self);
+        let world = Rc::clone(world);
+        let run = Rc::clone(run);
         let delay_ns = match world.speeds.get() {
             Some(speeds) => speeds.flush_ns(),
             None if world.random.below(20) == 0 => world.random.between(50, 1_500) * MILLI_NS,

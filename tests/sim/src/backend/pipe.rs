@@ -71,7 +71,8 @@ impl Pipe {
         if self.is_carrying.replace(true) {
             return;
         }
-        let (pipe, carrier) = (Rc::clone(self), Rc::clone(world));
+        let pipe = Rc::clone(self);
+        let carrier = Rc::clone(world);
         world.executor.spawn(async move {
             loop {
                 carrier.travel().await;
@@ -97,7 +98,9 @@ impl Pipe {
         if self.is_delivering.replace(true) {
             return;
         }
-        let (pipe, carrier, object) = (Rc::clone(self), Rc::clone(world), Rc::clone(object));
+        let pipe = Rc::clone(self);
+        let carrier = Rc::clone(world);
+        let object = Rc::clone(object);
         world.executor.spawn(async move {
             loop {
                 carrier.travel().await;

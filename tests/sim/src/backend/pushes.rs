@@ -132,8 +132,8 @@ impl Subscriber {
     }
 
     async fn add(&self, destination: Destination) {
-        let (head_before, include_commits) =
-            (self.head(destination).await, self.client.world.random.chance(500));
+        let head_before = self.head(destination).await;
+        let include_commits = self.client.world.random.chance(500);
         let add = Subscription {
             topic: destination.topic(),
             include_commits,
@@ -187,10 +187,8 @@ impl Subscriber {
     ) -> Result<RecipientState, Status> {
         let client = &self.client;
         loop {
-            let (edge, message) = (
-                client.world.random.below(client.edges.len()),
-                request.encode_to_vec().into(),
-            );
+            let edge = client.world.random.below(client.edges.len());
+            let message = request.encode_to_vec().into();
             let answer = client.send(edge, R::PATH, message, client.context()).await;
             client.world.note(format!(
                 "{} of {}: {:?}",
@@ -227,7 +225,8 @@ async fn publish(client: &Client, plan: &Plan) {
 
 /// Runs the clients, waits until all is quiet, and checks the attempts.
 async fn scenario(client: impl Fn(usize) -> Client) -> Vec<Violation> {
-    let (publishers, promises) = ([client(10), client(11)], Rc::default());
+    let publishers = [client(10), client(11)];
+    let promises = Rc::default();
     let world = &publishers[0].world;
     let plan = Plan::draw(&world.random, None);
     let stories = (0..2 + world.random.below(4)).map(async |index| {
@@ -319,8 +318,10 @@ pub(super) fn run(seed: u64, options: &Options) -> Outcome {
         history: Rc::clone(&history),
         index: 0,
     };
-    let (executor, verdict) = (&world.executor, Rc::new(Cell::new(None)));
-    let (is_over, slot) = (Rc::new(Cell::new(false)), Rc::clone(&verdict));
+    let executor = &world.executor;
+    let verdict = Rc::new(Cell::new(None));
+    let is_over = Rc::new(Cell::new(false));
+    let slot = Rc::clone(&verdict);
     let over = Rc::clone(&is_over);
     executor.spawn(chaos::run(Rc::clone(&world), Rc::clone(&edges)));
     executor.spawn(async move {

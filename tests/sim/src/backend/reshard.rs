@@ -63,7 +63,8 @@ async fn delete_and_publish_again(client: &Client, is_done: &Cell<bool>) {
         history: Rc::default(),
         ..client.clone()
     };
-    let (world, plan) = (&client.world, Plan::draw(&client.world.random, None));
+    let world = &client.world;
+    let plan = Plan::draw(&client.world.random, None);
     for _ in (0..OPERATIONS_MAX).take_while(|_| !is_done.get()) {
         world.sleep_ms(world.random.between(0, 2_000)).await;
         let group = Destination::Group([world.random.below(3) as u8; 16]);
@@ -106,7 +107,8 @@ async fn reshard(world: &Rc<World>, edges: &Rc<Vec<Edge>>, shards: u32) {
                 true => Command::AbortReshard,
                 false => reshard.clone(),
             };
-            let (other, edges) = (Rc::clone(world), Rc::clone(edges));
+            let other = Rc::clone(world);
+            let edges = Rc::clone(edges);
             world
                 .executor
                 .spawn(async move { drop(send(&other, &edges, command).await) });

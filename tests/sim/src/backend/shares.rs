@@ -54,7 +54,8 @@ pub(super) fn flaws(world: &World, shard_count: u32) -> Vec<String> {
     let keys = "SELECT topic FROM topic UNION ALL SELECT key FROM claim UNION ALL SELECT key FROM association \
          UNION ALL SELECT topic FROM push_topic";
     let orphans = "SELECT seq FROM envelope WHERE topic_id NOT IN (SELECT id FROM topic)";
-    let (routing, mut flaws) = (Routing::initial(shard_count), Vec::new());
+    let routing = Routing::initial(shard_count);
+    let mut flaws = Vec::new();
     for shard in 0..shard_count {
         let disk = &world.object(ObjectName::Shard(shard)).disk;
         let is_foreign = |row: &Row| shard_of(row, &routing) != shard;

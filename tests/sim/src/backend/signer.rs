@@ -41,7 +41,8 @@ impl Signer {
     /// Builds an entry of the commit log [`Signer::id`]. Different numbers give different bytes.
     #[must_use]
     pub fn sealed_entry(&self, number: u64) -> SealedCommitLogEntry {
-        let (nonce, ciphertext) = ([7; 12], u128::from(number).to_be_bytes());
+        let nonce = [7; 12];
+        let ciphertext = u128::from(number).to_be_bytes();
         let signed = [
             mls_vector(b"xmtp commit log entry"),
             self.topic(4),

@@ -220,10 +220,8 @@ impl Scenario {
         }
         let running = Rc::new(Cell::new(0_usize));
         if self.reshards {
-            let (work, running) = (
-                reshard::run(self.client(0), Rc::clone(&self.plan)),
-                Rc::clone(&running),
-            );
+            let work = reshard::run(self.client(0), Rc::clone(&self.plan));
+            let running = Rc::clone(&running);
             running.set(1);
             world.executor.spawn(async move {
                 work.await;
@@ -233,7 +231,8 @@ impl Scenario {
         let clients = 2 + world.random.below(4);
         for index in 0..clients {
             let operations = 4 + world.random.below(10);
-            let (client, plan) = (self.client(index), Rc::clone(&self.plan));
+            let client = self.client(index);
+            let plan = Rc::clone(&self.plan);
             let work = match self.workload {
                 Workload::Streams => workload::run_publisher(client, plan, 4 * operations).boxed_local(),
                 _ => workload::run(client, plan, operations).boxed_local(),
@@ -295,7 +294,9 @@ impl Scenario {
     fn conclude(&self, index: usize) {
         let moves_bodies = self.moves_bodies;
         let is_over = Rc::new(Cell::new(false));
-        let (client, plan, over) = (self.client(index), Rc::clone(&self.plan), Rc::clone(&is_over));
+        let client = self.client(index);
+        let plan = Rc::clone(&self.plan);
+        let over = Rc::clone(&is_over);
         self.world.executor.spawn(async move {
             // Let all messages in flight arrive.
             client.world.sleep_ms(QUIET_MS).await;

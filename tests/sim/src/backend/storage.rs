@@ -243,7 +243,8 @@ impl Sql for View {
     }
 
     fn transaction<T, E: From<SqlError>>(&self, body: impl FnOnce() -> Result<T, E>) -> Result<T, E> {
-        let (before, written) = (self.pending.borrow().len(), self.written.get());
+        let before = self.pending.borrow().len();
+        let written = self.written.get();
         let database = Rc::clone(&self.database.borrow());
         let outcome = database.transaction(body);
         if outcome.is_err() {

@@ -30,7 +30,8 @@ pub(super) async fn run(client: &Client, plan: &Rc<Plan>) {
     world
         .executor
         .spawn(chaos::run(Rc::clone(world), Rc::clone(&client.edges)));
-    let (ending, edges) = (Rc::clone(world), Rc::clone(&client.edges));
+    let ending = Rc::clone(world);
+    let edges = Rc::clone(&client.edges);
     world.executor.spawn(async move {
         ending.sleep_ms(FAULTS_MS).await;
         stop_faults(&ending, &edges);

@@ -232,7 +232,8 @@ impl World {
     /// Delivers one copy of a call and returns its answer.
     fn carry(self: &Rc<Self>, to: ObjectName, method: &str, request: Vec<u8>) -> oneshot::Receiver<Vec<u8>> {
         let (sender, receiver) = oneshot::channel();
-        let (world, method) = (Rc::clone(self), method.to_owned());
+        let world = Rc::clone(self);
+        let method = method.to_owned();
         self.executor.spawn(async move {
             let answer = world.try_carry(to, &method, request).await;
             match answer {
@@ -282,7 +283,8 @@ impl World {
         }
         let until_ns = self.executor.now_ns() + self.random.between(100, 8_000) * MILLI_NS;
         self.deaf_until_ns.borrow_mut().insert(to, until_ns);
-        let (world, from) = (Rc::clone(self), Rc::clone(from));
+        let world = Rc::clone(self);
+        let from = Rc::clone(from);
         self.executor.spawn(async move { from.break_down(&world) });
     }
 

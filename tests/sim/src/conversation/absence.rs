@@ -64,7 +64,8 @@ impl World {
         for _ in 0..self.random.between(4, 7) {
             at_us += self.random.between(200 * MS, 1_500 * MS);
             for _ in 0..1 + usize::from(self.random.chance(400)) {
-                let (member, conversation) = (*self.random.pick(&others), 0);
+                let member = *self.random.pick(&others);
+                let conversation = 0;
                 self.schedule(at_us, Future::Post { member, conversation });
             }
         }

@@ -12,7 +12,8 @@ impl World {
         if self.is_broken() || !self.history.end.is_at_rest || !self.history.end.unfinished.is_empty() {
             return;
         }
-        let (original, copy) = (self.random.below(self.members.len()), self.members.len());
+        let original = self.random.below(self.members.len());
+        let copy = self.members.len();
         let first_event = self.history.events.len();
         self.history.note(
             self.now_us,

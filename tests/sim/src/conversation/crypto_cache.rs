@@ -122,7 +122,8 @@ mod tests {
     fn the_cache_changes_no_result() {
         let results = || {
             let agents = agents(2);
-            let (key, other) = (&agents[0].key, &agents[1].key);
+            let key = &agents[0].key;
+            let other = &agents[1].key;
             let signature = key.sign(b"one");
             let verified = [(key, b"one"), (key, b"two"), (other, b"one")]
                 .map(|(key, message)| key.public_key().verify(message, &signature));

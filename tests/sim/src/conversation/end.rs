@@ -107,7 +107,8 @@ impl World {
 
     /// Lists the reasons why each unfinished conversation is unfinished.
     fn unfinished(&mut self) -> BTreeMap<ConversationId, Vec<String>> {
-        let (mut all, twin) = (BTreeMap::new(), self.twin());
+        let mut all = BTreeMap::new();
+        let twin = self.twin();
         for known in &self.history.conversations {
             let mut reasons = Vec::new();
             let mut lengths = Vec::new();
@@ -165,7 +166,8 @@ impl World {
         if honest.len() == known.members.len() {
             return false;
         }
-        let (mut holders, mut leaving) = (BTreeMap::<RecordHash, usize>::new(), 0);
+        let mut holders = BTreeMap::<RecordHash, usize>::new();
+        let mut leaving = 0;
         for member in &honest {
             let store = self.members[*member].store.snapshot();
             let Ok((successor, is_leaving)) = standing(&store, &known.id) else {
@@ -176,7 +178,8 @@ impl World {
             }
             leaving += usize::from(is_leaving);
         }
-        let (quorum, conversion) = (quorum(known.members.len()), conversion_votes(known.members.len()));
+        let quorum = quorum(known.members.len());
+        let conversion = conversion_votes(known.members.len());
         if lengths.iter().all(|length| *length == 0) {
             return holders.len() != 1 && holders.values().all(|holders| *holders < quorum);
         }
@@ -189,7 +192,8 @@ impl World {
 
     /// Reads and verifies every honest member's store, and records its contents in the history.
     pub(super) fn read_stores(&mut self) {
-        let (conversations, twin) = (self.history.conversations.clone(), self.twin());
+        let conversations = self.history.conversations.clone();
+        let twin = self.twin();
         for known in &conversations {
             let honest = &self.history.honest;
             let members: Vec<usize> = known

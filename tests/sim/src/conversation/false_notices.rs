@@ -36,7 +36,9 @@ impl World {
         let Some(liar) = self.liar.as_ref().filter(|liar| liar.notices.len() < LIES_MAX) else {
             return;
         };
-        let (member, earlier, membership) = (liar.member, liar.notices.clone(), &self.conversations[0]);
+        let member = liar.member;
+        let earlier = liar.notices.clone();
+        let membership = &self.conversations[0];
         let mut post = PostIntent {
             sharness_version: WIRE_VERSION,
             kind: PostIntentKind,
@@ -67,12 +69,12 @@ impl World {
     }
 
     fn publish_lie(&mut self, member: usize, post: &PostIntent) {
-        let (keys, membership) = (self.true_keys(&post.conversation_id), &self.conversations[0]);
-        let (this, plaintext) = (
-            &mut self.members[member],
-            Plaintext::Notice(Box::new(post.clone())),
-        );
-        let (card, key) = (&this.agent.card, &this.agent.key);
+        let keys = self.true_keys(&post.conversation_id);
+        let membership = &self.conversations[0];
+        let this = &mut self.members[member];
+        let plaintext = Plaintext::Notice(Box::new(post.clone()));
+        let card = &this.agent.card;
+        let key = &this.agent.key;
         let signed = seal_outer_message(
             &plaintext.encode(),
             membership,

@@ -343,7 +343,8 @@ impl History {
 
     /// Each member with each bound post that it has not certified before the event `until`. For runs with one conversation.
     pub(super) fn uncertified(&self, until: usize) -> Vec<(usize, PostId)> {
-        let (certified, mut missing) = (self.certified(until), Vec::new());
+        let certified = self.certified(until);
+        let mut missing = Vec::new();
         for happened in &self.events[..until] {
             if let Event::Bound { post, .. } = happened.event {
                 missing.extend(self.conversations[0].members.iter().map(|member| (*member, post)));

@@ -25,7 +25,8 @@ const WRITE_US: u64 = 100;
 
 impl World {
     pub(super) fn transmit(&mut self, member: usize, transmit: Transmit) {
-        let (life, id) = (self.members[member].life, transmit.attempt);
+        let life = self.members[member].life;
+        let id = transmit.attempt;
         self.record(member, Event::Published);
         for message in &transmit.messages {
             let said = self.said(message, &transmit.conversation_id);
@@ -65,7 +66,8 @@ impl World {
                 },
             );
         }
-        let (loses, loses_answer) = (self.rolls(Fault::Lose), self.rolls(Fault::Lose));
+        let loses = self.rolls(Fault::Lose);
+        let loses_answer = self.rolls(Fault::Lose);
         if loses || loses_answer {
             self.history.is_disturbed = true;
             self.fail(member, life, id);
@@ -301,7 +303,8 @@ impl World {
 
     /// Delivers a feed's next message. Like the backend, reports nothing if earlier ones have expired.
     pub(super) fn hand(&mut self, member: usize, feed: Feed) {
-        let (current, life) = (self.router.instance(), self.members[member].life);
+        let current = self.router.instance();
+        let life = self.members[member].life;
         let is_online = self.members[member].is_online;
         let Some(reader) = self.members[member].readers.get_mut(&feed) else {
             return;

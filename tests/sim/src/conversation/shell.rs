@@ -18,12 +18,14 @@ impl World {
             return;
         }
         self.try_starts(member);
-        let (now_us, is_lazy) = (self.now_us, self.is_lazy(member));
+        let now_us = self.now_us;
+        let is_lazy = self.is_lazy(member);
         let this = &mut self.members[member];
         this.life += 1;
         this.active_us = now_us;
         let life = this.life;
-        let (local, now_ms) = (this.local(), this.clock(now_us));
+        let local = this.local();
+        let now_ms = this.clock(now_us);
         let context = Context {
             now_ms,
             randomness: &mut this.randomness,
@@ -69,7 +71,8 @@ impl World {
             .find(|known| known.conversation_id() == id)
         {
             let input = Box::new(Input::Choice(Box::new(Choice::Accept(known.clone()))));
-            let (life, delay) = (self.members[member].life, self.random.between(MS, 5 * SECOND));
+            let life = self.members[member].life;
+            let delay = self.random.between(MS, 5 * SECOND);
             if self.is_lazy(member) {
                 // The owner's answer wakes the agent.
                 return self.plan_call(delay, Call::Tell(*input));
@@ -117,7 +120,8 @@ impl World {
     pub(super) fn handle(&mut self, member: usize, mut input: Input, is_junk: bool) {
         self.alter_input(member, &mut input);
         self.inputs += 1;
-        let (now_us, is_forgery) = (self.now_us, self.is_forgery(&input));
+        let now_us = self.now_us;
+        let is_forgery = self.is_forgery(&input);
         let this = &mut self.members[member];
         let now_ms = this.clock(now_us);
         let Some(engine) = &mut this.engine else { return };
@@ -140,7 +144,8 @@ impl World {
         let this = &mut self.members[member];
         // Junk that waited in the backlog is handled on a timer.
         let is_junk = is_junk || matches!(step.ignored[..], [Ignored::InvalidInvitation(_)]);
-        let (transitions, mut calls) = (step.transitions.len(), calls_of(&step));
+        let transitions = step.transitions.len();
+        let mut calls = calls_of(&step);
         this.batch.add(step);
         if !is_junk {
             return self.open_batch(member);

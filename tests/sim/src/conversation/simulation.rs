@@ -94,7 +94,8 @@ enum Presence {
 impl Options {
     /// Decides when the members are there. A planted bug or another scenario keeps them online.
     fn draw_presence(&self, seed: u64, members: usize, byzantine: usize) -> Presence {
-        let (random, is_free) = (Random::new(!seed), self.scenario.is_none() && self.bug.is_none());
+        let random = Random::new(!seed);
+        let is_free = self.scenario.is_none() && self.bug.is_none();
         let has = |scenario| self.scenario == Some(scenario) || (is_free && self.draws(scenario, &random));
         let may_take_turns = members <= SMALL && byzantine == 0;
         if may_take_turns && has(Scenario::Visits) {
@@ -201,7 +202,8 @@ fn run(seed: u64, options: &Options) -> Outcome {
         draw_size(random.below(100))
     };
     let members = options.members.unwrap_or(sampled);
-    let (most, fewer) = (faults_of(members), random.below(faults_of(members)));
+    let most = faults_of(members);
+    let fewer = random.below(faults_of(members));
     let sampled = if random.chance(FULLY_BYZANTINE) {
         most
     } else {
@@ -236,7 +238,8 @@ fn run(seed: u64, options: &Options) -> Outcome {
 }
 
 fn run_crowd(seed: u64, options: &Options) -> Outcome {
-    let (random, members) = (Random::new(seed), options.members.unwrap_or(CROWD));
+    let random = Random::new(seed);
+    let members = options.members.unwrap_or(CROWD);
     let rates = options.draw_rates(&random);
     let mut world = crowd::build(seed, random, members, rates, options.bug);
     world.vandal = options.vandal(seed);
@@ -251,7 +254,8 @@ fn run_crowd(seed: u64, options: &Options) -> Outcome {
 /// Counts what happened, and runs the checkers.
 fn outcome(world: World) -> Outcome {
     let history = world.history;
-    let (members, byzantine) = (history.agents.len(), history.byzantine());
+    let members = history.agents.len();
+    let byzantine = history.byzantine();
     let records = history.end.chains.values().map(Vec::len).max().unwrap_or(0);
     let is_early = |happened: &&Happened| matches!(happened.event, Event::AppliedEarly(_));
     let early = history.events.iter().filter(is_early).count();

@@ -94,7 +94,8 @@ impl World {
     /// Runs the first conversation until a day after its last post has finished. Returns false if the programs never stop.
     pub(super) fn sleep_and_wake(&mut self) -> bool {
         let mut hosts = self.draw_hosts();
-        let (mut end_us, mut wakes) = (DAYS_MAX * DAY, 0);
+        let mut end_us = DAYS_MAX * DAY;
+        let mut wakes = 0;
         self.pushed = Some(Vec::new());
         while self.now_us < end_us || !hosts.awake.is_empty() {
             let next_us = hosts
@@ -125,7 +126,8 @@ impl World {
     }
 
     fn draw_hosts(&mut self) -> Hosts {
-        let (random, members) = (&self.random, self.history.conversations[0].members.clone());
+        let random = &self.random;
+        let members = self.history.conversations[0].members.clone();
         let mut hosts = Hosts {
             person: random.chance(700).then(|| *random.pick(&members)),
             webhooks: Webhooks::draw(random),

@@ -94,7 +94,8 @@ impl Strangers {
 
     /// Invites the target to a group with `sender` and another stranger. Each `number` gives another group.
     fn invite(&mut self, world: &mut World, sender: usize, number: usize) -> Membership {
-        let (target, partner) = (self.target.clone(), (sender + 1 + number) % STRANGERS);
+        let target = self.target.clone();
+        let partner = (sender + 1 + number) % STRANGERS;
         let group = group_of([&target, &self.agents[sender].card, &self.agents[partner].card]);
         let secret = ConversationSecret::derive(&group, &self.agents[sender].key);
         let invitation = self.sign(sender, &group, secret, &target);
@@ -119,7 +120,8 @@ impl Strangers {
     /// Invites the target and proposes a new first post. A target that forgot its signature would sign a second one.
     fn propose(&mut self, world: &mut World) {
         let group = self.invite(world, 0, world.random.below(PROPOSING_GROUPS));
-        let (Agent { card, key }, conversation_id) = (&*self.agents[0], *group.conversation_id());
+        let Agent { card, key } = &*self.agents[0];
+        let conversation_id = *group.conversation_id();
         let post_intent = PostIntent {
             sharness_version: WIRE_VERSION,
             kind: PostIntentKind,
@@ -195,7 +197,8 @@ impl Strangers {
     fn send_junk(&self, world: &mut World) {
         let mut data = vec![0; *world.random.pick(&[0, 31, 304, FRAME_BYTES_MAX, FRAME_BYTES_MAX])];
         world.random.fill(&mut data);
-        let (topic, data) = (invitation_topic::of(self.target.agent_id()), Rc::from(data));
+        let topic = invitation_topic::of(self.target.agent_id());
+        let data = Rc::from(data);
         for _ in 0..40 {
             world.write_junk(&topic, Rc::clone(&data));
         }
@@ -211,7 +214,8 @@ impl Strangers {
         ] {
             world.guess_topics(material);
         }
-        let (sender, first_two) = (STRANGERS - 1, &known.cards()[..2]);
+        let sender = STRANGERS - 1;
+        let first_two = &known.cards()[..2];
         let group = group_of([&first_two[0], &first_two[1], &self.agents[sender].card]);
         for receiver in first_two {
             let invitation = self.sign(sender, &group, None, receiver);

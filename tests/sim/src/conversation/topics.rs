@@ -100,7 +100,8 @@ impl World {
     ) {
         self.change_delivered(member, delivered, |world, id, messages| {
             messages.retain(|message| {
-                let (agent, live) = (&world.members[member].agent, WireVersions::live());
+                let agent = &world.members[member].agent;
+                let live = WireVersions::live();
                 let open = |membership| message.open(membership, &agent.card, &agent.key, &live).ok();
                 let outer = world.membership(id).and_then(open);
                 outer.is_none_or(|outer| keeps(world, id, message, outer))

@@ -17,7 +17,8 @@ fn a_backup_has_the_archived_bodies_of_its_moment_and_restores_to_either_locatio
         delete_topic(&world, 0);
         fill(&world, 45..51);
         world.advance_ms(DAY_MS);
-        let (before, manifest) = (logs(&world), world.begin_backup());
+        let before = logs(&world);
+        let manifest = world.begin_backup();
         delete_topic(&world, 1);
         world.advance_ms(DAY_MS - 1_000);
         let backup = world.copy(manifest, || {}).expect("a backup");

@@ -29,7 +29,8 @@ fn inbox_of(world: &World, key: &Bytes) -> String {
         associations: vec![key.clone()],
         ..Default::default()
     };
-    let (worker, request) = (world.worker(), request.encode_to_vec());
+    let worker = world.worker();
+    let request = request.encode_to_vec();
     let answered = world.run(async move {
         worker
             .call(ObjectName::Shard(shard), "resolve", request, 60_000)
@@ -66,10 +67,8 @@ fn the_latest_live_association_is_found_and_a_revocation_brings_an_older_one_bac
         let world = World::new(shards);
         for shard in 0..shards {
             let key = key_on(&world, shard);
-            let (one, two) = (
-                topic_on(&world, shards - 1, shard),
-                topic_on(&world, 0, 10 + shard),
-            );
+            let one = topic_on(&world, shards - 1, shard);
+            let two = topic_on(&world, 0, 10 + shard);
             let store = |topic, inbox, body: &str, live| {
                 store(
                     &world,
@@ -139,14 +138,16 @@ fn an_association_and_its_update_on_another_shard_survive_a_crash_at_any_step_to
             };
             assert!(store(&world, &warm).is_ok());
         }
-        let (key, topic) = (key_on(&world, 3), topic_on(&world, 1, 1));
+        let key = key_on(&world, 3);
+        let topic = topic_on(&world, 1, 1);
         let update = StoreRequest {
             envelopes: vec![envelope(&topic, "x")],
             associations: vec![change(&key, "one", true, 0)],
             ..Default::default()
         };
         // A lost answer is no failure of this test.
-        let (worker, bytes) = (world.worker(), update.encode_to_vec());
+        let worker = world.worker();
+        let bytes = update.encode_to_vec();
         let running = world.start(async move {
             worker
                 .call(ObjectName::Shard(1), "store", bytes, 10_000)

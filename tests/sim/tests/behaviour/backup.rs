@@ -23,7 +23,8 @@ const PUBLISHES: [&[u32]; 6] = [&[0, 1, 2], &[2], &[0], &[1, 2], &[1], &[0, 2]];
 /// Starts a writer, and returns how many of its publishes were acknowledged so far.
 fn start_writer(world: &World, writer: u32) -> Rc<Cell<usize>> {
     let groups = [0, 1, 2].map(|shard| group_on(world, shard, writer));
-    let (client, acknowledged) = (world.client(), Rc::new(Cell::new(0)));
+    let client = world.client();
+    let acknowledged = Rc::new(Cell::new(0));
     let count = Rc::clone(&acknowledged);
     world.start(async move {
         while let Some(shards) = PUBLISHES.get(count.get()) {
@@ -57,10 +58,8 @@ fn stored_prefix(world: &World, writer: u32) -> Option<usize> {
 
 /// Sends one step of a backup straight to an object, so that a test decides when it arrives.
 fn start_step(world: &World, object: ObjectName, step: &'static str) {
-    let (worker, request) = (
-        world.worker(),
-        Body::from(json!({ "backup": "by hand", "shards": 3 })).encode(),
-    );
+    let worker = world.worker();
+    let request = Body::from(json!({ "backup": "by hand", "shards": 3 })).encode();
     world.start(async move { worker.call(object, step, request, 1_000).await });
 }
 
@@ -181,7 +180,8 @@ fn a_backup_has_the_old_rows_of_any_table_whatever_changes_between_its_pages() {
 fn a_later_backup_or_a_change_of_the_tables_aborts_a_backup() {
     let world = World::new(1);
     let failure = |manifest| world.copy(manifest, || {}).err().map(|status| status.code);
-    let (first, second) = (world.begin_backup(), world.begin_backup());
+    let first = world.begin_backup();
+    let second = world.begin_backup();
     world.operate("backup-end", &first).expect("nothing to end");
     assert_eq!((failure(first), failure(second)), (Some(Code::Aborted), None));
     let third = world.begin_backup();
@@ -232,7 +232,8 @@ mod thorough {
     // API-220
     #[test]
     fn a_crash_during_a_backup_fails_it_or_leaves_it_consistent() {
-        let (mut failed, mut completed) = (0, 0);
+        let mut failed = 0;
+        let mut completed = 0;
         for seed in 0..36 {
             let world = three_shards(seed);
             let writers = [0, 1].map(|writer| start_writer(&world, writer));

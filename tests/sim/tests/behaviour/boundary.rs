@@ -31,7 +31,8 @@ fn a_quiet_deployment_has_its_boundary_at_the_last_allocated_id() {
 #[test]
 fn the_boundary_stays_below_ids_that_may_still_be_stored() {
     let world = World::new(4);
-    let (slow, quick) = (group_on(&world, 0, 1), group_on(&world, 3, 2));
+    let slow = group_on(&world, 0, 1);
+    let quick = group_on(&world, 3, 2);
     world.say(&slow, "warm");
     let before = world.say(&quick, "before");
     world.hold_syncs(ObjectName::Shard(0), true);

@@ -159,7 +159,8 @@ fn a_budget_is_reached_although_the_shard_restarts_after_every_small_publish() {
 fn a_publish_that_one_shard_refuses_is_stored_and_charged_on_none() {
     for (busy, other) in [(0, 2), (2, 0)] {
         let world = world_with(4, |budgets| budgets.all.envelopes = 16);
-        let (busy, other) = (group_on(&world, busy, 0), group_on(&world, other, 0));
+        let busy = group_on(&world, busy, 0);
+        let other = group_on(&world, other, 0);
         let both =
             |second: GroupId, n| vec![sized(&busy, APPLICATION, n, 4), sized(&second, APPLICATION, n, 4)];
         assert_eq!(fill(&world, "eve", |n| both(group_on(&world, 1, n), n)).0, 9);

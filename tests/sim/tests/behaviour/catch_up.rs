@@ -66,10 +66,13 @@ fn a_catch_up_costs_a_few_messages_and_statements_for_each_thousand_rows() {
         let world = World::new(shards);
         let stored = fill(&world, topics, 0..each);
         let mut stream = world.duplex();
-        let (answers, calls, statements) = (record_answers(&world), world.all_calls(), world.statements());
+        let answers = record_answers(&world);
+        let calls = world.all_calls();
+        let statements = world.statements();
         stream.update(1, from_start(topics), &[]);
         assert_eq!(delivered(&stream.frames(&world).0), stored);
-        let (answers, statements) = (answers.take().len(), world.statements() - statements);
+        let answers = answers.take().len();
+        let statements = world.statements() - statements;
         assert!(
             answers <= answers_max && statements <= 2 * answers,
             "{topics} topics on {shards} shards: {answers} answers, {statements} statements"

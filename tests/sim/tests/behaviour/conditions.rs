@@ -69,7 +69,8 @@ pub(crate) type Stored = Result<Vec<Receipt>, Status>;
 fn start(world: &World, request: &StoreRequest) -> Rc<std::cell::Cell<Option<Stored>>> {
     let routing = Routing::initial(world.configuration().shard_count);
     let home = Placement::of(request, &routing).home();
-    let (worker, request) = (world.worker(), request.encode_to_vec());
+    let worker = world.worker();
+    let request = request.encode_to_vec();
     world.start(async move {
         let answered = worker
             .call(ObjectName::Shard(home), "store", request, 60_000)
@@ -128,7 +129,8 @@ fn a_topic_that_has_grown_aborts_the_whole_publish_and_a_duplicate_does_not_look
 #[test]
 fn of_publishes_that_expect_the_same_head_one_is_stored_and_the_others_abort() {
     let world = World::new(4);
-    let (topic, other) = (topic_on(&world, 2, 1), topic_on(&world, 0, 1));
+    let topic = topic_on(&world, 2, 1);
+    let other = topic_on(&world, 0, 1);
     let bodies = ["a", "b", "c", "d"];
     let running: Vec<_> = bodies
         .into_iter()
@@ -159,7 +161,8 @@ fn of_publishes_that_expect_the_same_head_one_is_stored_and_the_others_abort() {
 fn a_full_topic_refuses_new_envelopes_and_answers_duplicates() {
     for shards in [1, 4] {
         let world = World::new(shards);
-        let (topic, other) = (topic_on(&world, shards - 1, 1), topic_on(&world, 0, 2));
+        let topic = topic_on(&world, shards - 1, 1);
+        let other = topic_on(&world, 0, 2);
         let request = |body| StoreRequest {
             envelopes: vec![envelope(&other, body), envelope(&topic, body)],
             preconditions: vec![Precondition {
@@ -309,7 +312,8 @@ fn a_claim_and_its_envelope_on_another_shard_survive_a_crash_at_any_step_togethe
             ..Default::default()
         };
         // The answer may be lost. The retry below finds the outcome.
-        let (worker, bytes) = (world.worker(), request.encode_to_vec());
+        let worker = world.worker();
+        let bytes = request.encode_to_vec();
         let running = world.start(async move {
             worker
                 .call(ObjectName::Shard(1), "store", bytes, 10_000)

@@ -73,10 +73,8 @@ fn a_deployment_keeps_its_shards_whatever_the_variable_says_later() {
         // Each call below comes from a new Worker, which guesses wrong.
         let topics = Vec::from_iter((0..8).map(|n| group_topic(&group(n))));
         let queries = Vec::from_iter(topics.iter().map(|topic| query_of(topic, 0)));
-        let (mut stream, mut duplex) = (
-            world.subscribe(queries.clone()).expect("a stream"),
-            world.duplex(),
-        );
+        let mut stream = world.subscribe(queries.clone()).expect("a stream");
+        let mut duplex = world.duplex();
         duplex.update(1, queries.clone(), &[]);
         world
             .publish((0..8).map(|n| message(&group(n), "y")).collect())
@@ -108,7 +106,8 @@ fn a_worker_guesses_wrong_once_and_the_objects_that_it_woke_keep_no_record() {
     let world = World::new(1);
     world.status();
     world.redeploy(with_shards(4));
-    let (worker, group) = (world.client(), group_on(&world, 3, 0));
+    let worker = world.client();
+    let group = group_on(&world, 3, 0);
     for text in ["a", "b", "c"] {
         world
             .run(publish(&worker, vec![message(&group, text)]))

@@ -157,7 +157,8 @@ fn a_deployment_of_the_contracts_edition_refuses_signed_envelopes_and_topics() {
     ];
     world.publish(plain).expect("published");
     let topic = Newest.group_topic(&group(1));
-    let (entries, topics) = (vec![query_of(&topic, 0)], [topic]);
+    let entries = vec![query_of(&topic, 0)];
+    let topics = [topic];
     let updated = |adds, removes: &[Vec<u8>]| {
         let mut stream = world.duplex();
         stream.update(1, adds, removes);

@@ -115,7 +115,8 @@ impl World {
         let backend = Backend::in_isolate(self.worker(), self.configuration(), Rc::clone(isolate));
         let begun = backend.get_file(file.digest, by(name));
         self.run(async move {
-            let (mut download, mut bytes) = (begun.await?, Vec::new());
+            let mut download = begun.await?;
+            let mut bytes = Vec::new();
             while let Some(next) = download.read().await? {
                 bytes.extend_from_slice(&next);
             }
@@ -156,7 +157,8 @@ fn category_of<T: std::fmt::Debug>(refused: Result<T, Status>) -> String {
 // ATCH-001, ATCH-021, ATCH-028
 #[test]
 fn create_upload_checks_its_request_and_names_the_address_of_the_file() {
-    let (world, file) = (world_with_files(false, |_| {}), File::new(1, 10));
+    let world = world_with_files(false, |_| {});
+    let file = File::new(1, 10);
     let offer = world.configuration().to_wire().attachments.expect("an offer");
     assert_eq!(
         (offer.max_upload_bytes, offer.retention_seconds),
@@ -176,7 +178,8 @@ fn create_upload_checks_its_request_and_names_the_address_of_the_file() {
 // ATCH-001, ATCH-021
 #[test]
 fn a_deployment_that_turns_files_off_serves_none_and_still_deletes_them() {
-    let (world, file) = (world_with_files(true, |_| {}), File::new(1, 10));
+    let world = world_with_files(true, |_| {});
+    let file = File::new(1, 10);
     world.upload("a", &file).expect("stored");
     let ticket = world.ticket("a", &file).expect("a ticket");
     let mut configuration = Configuration::clone(&world.configuration());
@@ -224,9 +227,11 @@ fn the_base_url_is_one_that_clients_accept() {
 #[test]
 fn only_the_announced_bytes_become_the_file() {
     for has_bucket in [false, true] {
-        let (world, file) = (world_with_files(has_bucket, |_| {}), File::new(1, 2 * MIB + 5));
+        let world = world_with_files(has_bucket, |_| {});
+        let file = File::new(1, 2 * MIB + 5);
         let ticket = world.ticket("a", &file).expect("a ticket");
-        let (head, other) = (file.head(&ticket), File::new(2, file.bytes.len()));
+        let head = file.head(&ticket);
+        let other = File::new(2, file.bytes.len());
         let declared = PutFile {
             length: Some(7),
             ..head.clone()
@@ -278,7 +283,8 @@ fn a_caller_that_has_used_its_budget_waits_and_others_do_not() {
 #[test]
 fn each_replay_of_a_ticket_is_charged_to_the_caller_that_created_it() {
     let world = world_with_files(true, |files| files.budget_mib = 3);
-    let (file, junk) = (File::new(1, MIB), File::new(2, MIB));
+    let file = File::new(1, MIB);
+    let junk = File::new(2, MIB);
     let head = file.head(&world.ticket("a", &file).expect("a ticket"));
     let results = [(); 4].map(|()| world.put(head.clone(), junk.bytes.clone()));
     assert_eq!(results[..3], [Err(Code::InvalidArgument); 3]);
@@ -306,7 +312,8 @@ fn budgets_shrink_as_the_storage_fills_and_tickets_reserve_nothing() {
 
 #[test]
 fn the_downloader_pays_for_a_whole_file_before_its_first_byte() {
-    let (world, file) = (world_with_files(true, |_| {}), File::new(1, MIB));
+    let world = world_with_files(true, |_| {});
+    let file = File::new(1, MIB);
     let mut configuration = Configuration::clone(&world.configuration());
     configuration.rates.set("DOWNLOAD", "2500/60").expect("a rate");
     world.redeploy(configuration);
@@ -325,7 +332,8 @@ fn the_downloader_pays_for_a_whole_file_before_its_first_byte() {
 
 #[test]
 fn a_download_that_is_given_up_costs_only_the_bytes_that_were_read() {
-    let (world, file) = (world_with_files(true, |_| {}), File::new(1, MIB));
+    let world = world_with_files(true, |_| {});
+    let file = File::new(1, MIB);
     let mut configuration = Configuration::clone(&world.configuration());
     configuration.rates.set("DOWNLOAD", "1500/60").expect("a rate");
     world.redeploy(configuration);
@@ -339,13 +347,15 @@ fn a_download_that_is_given_up_costs_only_the_bytes_that_were_read() {
 #[test]
 fn strangers_whose_transfers_never_end_stop_nobody() {
     let world = world_with_files(true, |files| files.budget_mib = 10_000);
-    let (earlier, file) = (File::new(2, 2 * MIB), File::new(1, MIB + 1));
+    let earlier = File::new(2, 2 * MIB);
+    let file = File::new(1, MIB + 1);
     world.upload("a", &earlier).expect("stored");
     let isolate = Rc::<Isolate>::default();
     let backend = || Backend::in_isolate(world.worker(), world.configuration(), Rc::clone(&isolate));
     let start_upload = |name: &str, file: &File, sent: usize| {
         let head = file.head(&world.ticket(name, file).expect("a ticket"));
-        let (body, hangs) = (file.bytes.slice(..sent), sent < file.bytes.len());
+        let body = file.bytes.slice(..sent);
+        let hangs = sent < file.bytes.len();
         world.start(send(Rc::new(backend()), head, body, hangs, by(name)))
     };
     let strangers = Vec::from_iter((0..40).map(|number| format!("stranger-{number}")));
@@ -384,7 +394,8 @@ fn strangers_whose_transfers_never_end_stop_nobody() {
 #[test]
 fn a_file_lasts_from_its_latest_upload_and_then_the_object_sleeps() {
     for has_bucket in [false, true] {
-        let (world, file) = (world_with_files(has_bucket, |_| {}), File::new(1, MIB + 1));
+        let world = world_with_files(has_bucket, |_| {});
+        let file = File::new(1, MIB + 1);
         world.upload("a", &file).expect("stored");
         world.advance_ms(10 * DAY_MS);
         assert_eq!(world.upload("b", &file), Err(Code::AlreadyExists));

@@ -21,7 +21,8 @@ fn start_slow_upload(
 ) -> (oneshot::Sender<()>, impl Fn() -> Option<Result<(), Code>> + use<>) {
     let head = file.head(&world.ticket("a", file).expect("a ticket"));
     let (go_on, mut held) = oneshot::channel();
-    let (backend, mut body) = (world.client(), file.bytes.clone());
+    let backend = world.client();
+    let mut body = file.bytes.clone();
     let result = world.start(async move {
         let read = async |bytes: usize| {
             if body.len() == 1 {
@@ -41,7 +42,8 @@ fn a_lost_or_repeated_call_neither_fails_an_upload_nor_stores_a_byte_twice() {
     let file = File::new(1, MIB + 1);
     for method in ["put", "finish"] {
         for fate in [CallFate::LoseRequest, CallFate::LoseAnswer, CallFate::Repeat] {
-            let (world, mut fate) = (world_with_files(true, |_| {}), Some(fate));
+            let world = world_with_files(true, |_| {});
+            let mut fate = Some(fate);
             let head = file.head(&world.ticket("a", &file).expect("a ticket"));
             world.on_call(move |_, called| fate.take_if(|_| called == method).unwrap_or(CallFate::Answer));
             let result = world.start(send(world.client(), head, file.bytes.clone(), false, by("a")));
@@ -56,7 +58,8 @@ fn a_lost_or_repeated_call_neither_fails_an_upload_nor_stores_a_byte_twice() {
 #[test]
 fn the_pieces_of_an_upload_that_stalls_are_deleted_and_never_become_a_file() {
     for is_deletion_failing in [false, true] {
-        let (world, file) = (world_with_files(false, |_| {}), File::new(1, MIB + 1));
+        let world = world_with_files(false, |_| {});
+        let file = File::new(1, MIB + 1);
         let (go_on, result) = start_slow_upload(&world, &file);
         assert_eq!(world.piece_bytes(), MIB);
         // The piece is gone, but the object does not learn that and keeps it listed.
@@ -78,7 +81,8 @@ fn the_pieces_of_an_upload_that_stalls_are_deleted_and_never_become_a_file() {
 
 #[test]
 fn two_uploads_of_one_file_both_succeed_and_leave_one_copy() {
-    let (world, file) = (world_with_files(true, |_| {}), File::new(1, MIB + 1));
+    let world = world_with_files(true, |_| {});
+    let file = File::new(1, MIB + 1);
     let (go_on, result) = start_slow_upload(&world, &file);
     assert_eq!(world.upload("b", &file), Ok(()));
     drop(go_on);
@@ -132,7 +136,8 @@ fn a_backup_has_the_files_of_its_moment_and_restores_to_either_location() {
 
 #[test]
 fn the_backup_and_not_the_settings_decides_whether_a_restore_replaces_the_files() {
-    let (with, without) = (world_with_files(true, |_| {}), world_with(true, |_| {}));
+    let with = world_with_files(true, |_| {});
+    let without = world_with(true, |_| {});
     let file = File::new(1, 100);
     with.upload("a", &file).expect("stored");
     let backups = (with.back_up(), without.back_up());

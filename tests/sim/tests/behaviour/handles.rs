@@ -37,8 +37,10 @@ fn inbox_and_claim(world: &World, owner: &Account, handle: &'static str) -> (Inb
 fn a_handle_is_found_in_any_ascii_case_and_has_one_inbox() {
     for shards in [1, 4] {
         let world = World::new(shards);
-        let (owner, other) = (Account::new(1), Account::new(2));
-        let (inbox, rival) = (world.open(&owner, 0), world.open(&other, 0));
+        let owner = Account::new(1);
+        let other = Account::new(2);
+        let inbox = world.open(&owner, 0);
+        let rival = world.open(&other, 0);
         assert_eq!(world.look_up("alice#0042", HANDLE), None);
         world
             .publish(vec![claim(&inbox, 2, "alice#0042", &owner)])
@@ -210,8 +212,10 @@ fn claims_are_seven_days_apart_by_the_time_they_were_stored() {
 #[test]
 fn refusals_come_in_the_order_state_not_allowed_too_soon_taken() {
     let world = World::new(4);
-    let (owner, other) = (Account::new(1), Account::new(2));
-    let (inbox, rival) = (world.open(&owner, 0), world.open(&other, 0));
+    let owner = Account::new(1);
+    let other = Account::new(2);
+    let inbox = world.open(&owner, 0);
+    let rival = world.open(&other, 0);
     world
         .publish(vec![claim(&inbox, 2, "alice", &owner)])
         .expect("claimed");

@@ -15,7 +15,9 @@ use super::{
 fn an_answer_has_the_order_of_the_request_and_echoes_it() {
     for shards in [1, 4] {
         let world = World::new(shards);
-        let (owner, passkey, key) = (Account::new(1), Passkey::new(3), Installation::new(4));
+        let owner = Account::new(1);
+        let passkey = Passkey::new(3);
+        let key = Installation::new(4);
         let inbox = world.open(&owner, 0);
         let other = world.open(&Account::new(2), 0);
         let steps = [Step::Add(&passkey, &owner), Step::Add(&key, &owner)];
@@ -44,7 +46,8 @@ fn an_answer_has_the_order_of_the_request_and_echoes_it() {
                 (&mixed, ETHEREUM),
             ])
             .expect("found");
-        let (inbox, other) = (Some(inbox.id), Some(other.id));
+        let inbox = Some(inbox.id);
+        let other = Some(other.id);
         let expected = [
             &inbox, &None, &inbox, &inbox, &inbox, &other, &inbox, &None, &None, &None, &None, &inbox,
         ];
@@ -58,7 +61,8 @@ fn an_answer_has_the_order_of_the_request_and_echoes_it() {
 fn the_latest_live_association_wins_and_revoking_it_brings_back_the_one_before() {
     for shards in [1, 4] {
         let world = World::new(shards);
-        let (owner, recovery) = (Account::new(1), Account::new(2));
+        let owner = Account::new(1);
+        let recovery = Account::new(2);
         let address = owner.identifier().to_string();
         let inboxes: Vec<Inbox> = (0..3).map(|nonce| world.open(&owner, nonce)).collect();
         let found = || world.look_up(&address, ETHEREUM);
@@ -99,7 +103,8 @@ fn the_latest_live_association_wins_and_revoking_it_brings_back_the_one_before()
 #[test]
 fn the_recovery_identifier_alone_resolves_to_nothing() {
     let world = World::new(4);
-    let (owner, recovery) = (Account::new(1), Account::new(2));
+    let owner = Account::new(1);
+    let recovery = Account::new(2);
     let inbox = world.open(&owner, 0);
     let named = inbox.update(
         2,
@@ -118,7 +123,8 @@ fn the_recovery_identifier_alone_resolves_to_nothing() {
 fn a_refused_update_leaves_no_trace_in_lookups() {
     for shards in [1, 4] {
         let world = World::new(shards);
-        let (owner, added) = (Account::new(1), Account::new(2));
+        let owner = Account::new(1);
+        let added = Account::new(2);
         let inbox = world.open(&owner, 0);
         let stranger = Account::new(9);
         let update = inbox.update(

@@ -18,13 +18,11 @@ fn topic_of(meta: &EnvelopeMeta) -> Vec<u8> {
 fn a_sound_key_package_is_the_newest_of_its_installation_until_it_expires() {
     for shards in [1, 4] {
         let world = World::new(shards);
-        let (first, second) = (
-            package(&world, 1),
-            Package {
-                init_key: vec![1; 32],
-                ..package(&world, 1)
-            },
-        );
+        let first = package(&world, 1);
+        let second = Package {
+            init_key: vec![1; 32],
+            ..package(&world, 1)
+        };
         let old = world.publish(vec![key_package(&first)]).expect("stored");
         let metas = world
             .publish(vec![message(&group(1), "beside"), key_package(&second)])

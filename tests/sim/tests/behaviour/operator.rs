@@ -110,7 +110,8 @@ fn deleting_a_topic_keeps_other_topics_and_later_envelopes() {
     let world = World::new(1);
     let other = world.say(&group(2), "other");
     fill(&world, &group(1), 2);
-    let (mut request, mut later) = (named(&group(1)), Vec::new());
+    let mut request = named(&group(1));
+    let mut later = Vec::new();
     while later.is_empty() || !request["cursor"].is_null() {
         request["cursor"] = world.operate("delete-topic", &request).expect("a step")["cursor"].take();
         later.push(world.say(&group(1), &format!("later {}", later.len())));

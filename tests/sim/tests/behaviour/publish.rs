@@ -18,7 +18,8 @@ const SHARD_COUNTS: [u32; 2] = [1, 4];
 fn a_publish_answers_one_entry_per_envelope_in_order_duplicates_included() {
     for shards in SHARD_COUNTS {
         let world = World::new(shards);
-        let (a, b) = (group_on(&world, 0, 1), group_on(&world, 0, 2));
+        let a = group_on(&world, 0, 1);
+        let b = group_on(&world, 0, 2);
         let envelopes = vec![
             message(&a, "one"),
             message(&b, "two"),

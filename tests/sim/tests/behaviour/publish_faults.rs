@@ -116,10 +116,8 @@ fn what_arrives_while_a_commit_is_in_flight_shares_the_next_one() {
         let world = World::new(shards);
         let group = group_on(&world, 0, 1);
         world.say(&group, "warm");
-        let (syncs, allocations) = (
-            world.syncs(ObjectName::Shard(0)),
-            world.calls(ObjectName::Sequencer, "allocate"),
-        );
+        let syncs = world.syncs(ObjectName::Shard(0));
+        let allocations = world.calls(ObjectName::Sequencer, "allocate");
         world.hold_syncs(ObjectName::Shard(0), true);
         let running: Vec<_> = (0..64)
             .map(|n| world.start(publish(&world.client(), vec![message(&group, &format!("{n}"))])))

@@ -43,11 +43,14 @@ fn registering_again_keeps_the_subscriptions_and_renews_and_unregistering_delete
 fn the_first_fault_in_the_published_order_decides() {
     let world = World::with(with_webhooks(1));
     let owner = world.webhook(1, &group_topic(&group(1)));
-    let (unknown, mut thief, mut short) = (world.recipient(2), owner.clone(), owner.clone());
+    let unknown = world.recipient(2);
+    let mut thief = owner.clone();
+    let mut short = owner.clone();
     thief.secret = vec![6; 32].into();
     short.secret.truncate(31);
     let codes = |call: &dyn Fn(&Recipient) -> Code| [&short, &unknown, &thief, &owner].map(call);
-    let (invalid, denied) = (Code::InvalidArgument, Code::PermissionDenied);
+    let invalid = Code::InvalidArgument;
+    let denied = Code::PermissionDenied;
     let too_many = |who: &Recipient| code(who.update(vec![to(&[]); CHANGES_MAX], &[&[]]));
     assert_eq!(codes(&too_many), [invalid; 4]);
     let with_keys = Subscription {
@@ -142,7 +145,8 @@ fn a_webhook_needs_https_and_an_allowed_public_domain() {
             assert_eq!(recipient.arrivals()[0].post.is_local, is_local);
         }
         let with_key = |length| {
-            let (url, signing_key) = (recipient.url.clone(), vec![1; length].into());
+            let url = recipient.url.clone();
+            let signing_key = vec![1; length].into();
             code(recipient.register_with(Delivery::Http(HttpDelivery { url, signing_key }))) == Code::Ok
         };
         assert_eq!([15, 16, 64, 65].map(with_key), [false, true, true, false]);
@@ -238,7 +242,8 @@ fn a_full_dispatcher_still_renews_and_serves_its_recipients() {
 #[test]
 fn only_its_agent_can_subscribe_to_an_invitation_topic() {
     let world = World::with(with_webhooks(1));
-    let (mut recipient, agent) = (world.webhook(1, &[1; 33]), AgentId::from_bytes([7; 16]));
+    let mut recipient = world.webhook(1, &[1; 33]);
+    let agent = AgentId::from_bytes([7; 16]);
     let add = || vec![to(&invitation_topic::of(agent))];
     assert_eq!(code(recipient.update(add(), &[])), Code::PermissionDenied);
     recipient.caller.set_proven_agent(agent);
@@ -248,7 +253,8 @@ fn only_its_agent_can_subscribe_to_an_invitation_topic() {
 #[test]
 fn a_caller_at_its_limits_of_recipients_leaves_room_for_others() {
     let world = World::with(with_webhooks(1));
-    let (stranger, topic) = (world.recipient(0), group_topic(&group(1)));
+    let stranger = world.recipient(0);
+    let topic = group_topic(&group(1));
     let own = |number: u64| world.recipient(number as u16).of_same_caller_as(&stranger);
     for number in 0..ACCOUNT_RECIPIENTS_MAX {
         own(number).register().expect("registered");
@@ -256,7 +262,8 @@ fn a_caller_at_its_limits_of_recipients_leaves_room_for_others() {
     for number in 0..ACCOUNT_SUBSCRIBERS_MAX {
         own(number).update(vec![to(&topic)], &[]).expect("subscribed");
     }
-    let (unregistered, unsubscribed) = (own(ACCOUNT_RECIPIENTS_MAX), own(ACCOUNT_SUBSCRIBERS_MAX));
+    let unregistered = own(ACCOUNT_RECIPIENTS_MAX);
+    let unsubscribed = own(ACCOUNT_SUBSCRIBERS_MAX);
     assert_eq!(code(unregistered.register()), Code::ResourceExhausted);
     assert_eq!(
         code(unsubscribed.update(vec![to(&topic)], &[])),

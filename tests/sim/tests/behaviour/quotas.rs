@@ -26,7 +26,8 @@ use super::{
 };
 
 fn open(world: &World, backend: &Rc<Backend<Worker>>, name: &str) -> Duplex {
-    let (backend, context) = (Rc::clone(backend), by(name));
+    let backend = Rc::clone(backend);
+    let context = by(name);
     let opened = world.run(async move { backend.duplex(Subscribe::PATH, &context).await });
     let (stream, requests) = opened.expect("a stream");
     Duplex { stream, requests }
@@ -232,7 +233,9 @@ fn upload(
     [length, fast]: [usize; 2],
     pause_ms: u32,
 ) -> impl Fn() -> Option<Result<usize, String>> + use<> {
-    let (backend, context, worker) = (Rc::clone(backend), by(name), world.worker());
+    let backend = Rc::clone(backend);
+    let context = by(name);
+    let worker = world.worker();
     let started = world.start(async move {
         let mut sent = 0;
         let read = async |bytes: usize| {
@@ -350,7 +353,8 @@ fn callers_that_take_all_slots_for_waiting_do_not_prevent_an_eviction() {
 #[test]
 fn only_a_few_of_a_callers_streams_read_history_at_once_and_the_others_follow() {
     let world = World::new(1);
-    let (backend, topic) = (world.client(), group_topic(&group(0)));
+    let backend = world.client();
+    let topic = group_topic(&group(0));
     world.say(&group(0), "history");
     let mut streams = ["eve"; 10].map(|name| open(&world, &backend, name));
     // A lost page keeps its read under way.

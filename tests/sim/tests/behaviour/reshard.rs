@@ -169,8 +169,10 @@ fn a_push_that_was_listed_before_is_sent_once_and_old_and_new_subscriptions_work
 fn the_pause_refuses_writes_serves_reads_and_ends_the_streams_of_the_old_count() {
     let world = World::with(with_webhooks(2));
     world.publish(to_every_group("before")).expect("published");
-    let (before, topic) = (every_log(&world), group_topic(&group(0)));
-    let (backup, recipient) = (world.back_up(), world.webhook(1, &topic));
+    let before = every_log(&world);
+    let topic = group_topic(&group(0));
+    let backup = world.back_up();
+    let recipient = world.webhook(1, &topic);
     world.pause(4);
     world.redeploy((*world.configuration()).clone());
     assert_eq!(code(world.publish(to_every_group("paused"))), Code::Unavailable);
@@ -224,7 +226,8 @@ fn a_shard_of_many_pages_shrinks_with_its_share_although_every_step_arrives_twic
             .unsigned(0)
             .expect("a count")
     };
-    let (before, pages_before) = (every_log(&world), pages(0));
+    let before = every_log(&world);
+    let pages_before = pages(0);
     world.on_method("reshard", CallFate::Repeat);
     while world.reshard_until(2, "done").is_err() {}
     assert_eq!(every_log(&world), before);

@@ -32,10 +32,12 @@ fn a_restore_brings_back_the_envelopes_under_a_new_router_instance_and_reuses_no
         let world = World::new(shards);
         say_everywhere(&world, "kept");
         let topic = group_topic(&group_on(&world, 0, 0));
-        let (kept, backup) = (world.read_all(&topic), world.back_up());
+        let kept = world.read_all(&topic);
+        let backup = world.back_up();
         world.redeploy((*world.configuration()).clone());
         let mut last = say_everywhere(&world, "lost");
-        let (lost, mut instances) = (last.clone(), vec![world.status().router_instance_id]);
+        let lost = last.clone();
+        let mut instances = vec![world.status().router_instance_id];
         let empty = World::new(shards);
         for (target, is_same) in [(&world, true), (&world, true), (&empty, false)] {
             target.restore(&backup).expect("restored");
@@ -144,9 +146,11 @@ fn every_step_of_a_backup_and_a_restore_may_arrive_twice() {
 fn a_restore_ends_the_publishes_and_streams_that_began_before_it() {
     let world = World::new(2);
     say_everywhere(&world, "kept");
-    let (backup, group) = (world.back_up(), group_on(&world, 0, 0));
+    let backup = world.back_up();
+    let group = group_on(&world, 0, 0);
     let topics = vec![query_of(&group_topic(&group), 0)];
-    let (mut stream, mut idle) = (world.subscribe(topics.clone()).expect("a stream"), world.duplex());
+    let mut stream = world.subscribe(topics.clone()).expect("a stream");
+    let mut idle = world.duplex();
     world.on_method("allocate", CallFate::HoldAnswer);
     let running = world.start(publish(&world.client(), vec![message(&group, "late")]));
     world.settle();
@@ -190,9 +194,11 @@ fn a_backup_that_does_not_fit_is_refused_before_anything_stops() {
 
 #[test]
 fn a_new_deployment_with_one_shard_takes_the_shard_count_of_the_backup() {
-    let (world, new) = (World::new(4), World::new(1));
+    let world = World::new(4);
+    let new = World::new(1);
     say_everywhere(&world, "kept");
-    let (backup, lost) = (world.back_up(), say_everywhere(&world, "lost"));
+    let backup = world.back_up();
+    let lost = say_everywhere(&world, "lost");
     assert_eq!(new.status().shard_count, 1);
     new.operate("restore-begin", &backup.manifest).expect("stopped");
     new.crash(ObjectName::Shard(0));
@@ -210,10 +216,12 @@ fn a_damaged_foreign_or_missing_page_is_refused() {
     for letter in ["a", "b", "c"] {
         say_everywhere(&world, &letter.repeat(600_000));
     }
-    let (backup, other) = (world.back_up(), world.back_up());
+    let backup = world.back_up();
+    let other = world.back_up();
     let replaced = world.operate("restore-begin", &backup.manifest).expect("stopped");
     let restore = world.operate("restore-begin", &backup.manifest).expect("stopped");
-    let (mut damaged, mut misplaced) = (backup.pages[0].clone(), backup.pages[0].clone());
+    let mut damaged = backup.pages[0].clone();
+    let mut misplaced = backup.pages[0].clone();
     damaged.data.truncate(100);
     misplaced.fields["object"] = "registry".into();
     assert_eq!(code(world.send_page(&restore, &damaged)), Code::DataLoss);

@@ -89,7 +89,8 @@ fn a_backup_from_before_a_reshard_leaves_no_archived_body_of_the_later_shards() 
     for (has_bucket, grows_again) in [(false, false), (true, false), (true, true)] {
         let world = world_with(has_bucket, |_| {});
         fill(&world, 0..9);
-        let (backup, kept) = (world.back_up(), logs(&world));
+        let backup = world.back_up();
+        let kept = logs(&world);
         world.reshard(4);
         assert_at_rest(&world, 2);
         world.restore(&backup).expect("restored");

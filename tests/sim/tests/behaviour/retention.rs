@@ -31,7 +31,8 @@ fn world_with(shard_count: u32) -> World {
 fn expired_envelopes_are_deleted_after_their_slack_and_exempt_ones_and_heads_never() {
     for shards in [1, 4] {
         let world = world_with(shards);
-        let (busy, quiet) = (group_on(&world, 0, 1), group_on(&world, 0, 2));
+        let busy = group_on(&world, 0, 1);
+        let quiet = group_on(&world, 0, 2);
         world.say(&busy, "a");
         let commit = id_of(
             &world
@@ -138,10 +139,8 @@ fn steady_traffic_causes_one_pass_a_day() {
 #[test]
 fn a_large_envelope_expires_although_it_is_the_newest_of_its_topic() {
     let world = world_with(1);
-    let (large, topic) = (
-        message_of(&group(0), APPLICATION, &[7; 3_000]),
-        group_topic(&group(0)),
-    );
+    let large = message_of(&group(0), APPLICATION, &[7; 3_000]);
+    let topic = group_topic(&group(0));
     let deleted = ids(&world.publish(vec![large]).expect("published"))[0];
     world.advance_ms(HOUR_S * 1_000 + EXPIRY_SLACK_MS + 60_000);
     assert_eq!(world.read_all(&topic), []);
@@ -158,7 +157,8 @@ fn a_large_envelope_expires_although_it_is_the_newest_of_its_topic() {
 #[test]
 fn the_commits_of_an_idle_group_end_only_if_the_operator_says_so() {
     let world = world_with(1);
-    let (idle, active) = (group(0), group(1));
+    let idle = group(0);
+    let active = group(1);
     let commits = |group: &GroupId| {
         let stored = world.read_all(&group_topic(group));
         stored

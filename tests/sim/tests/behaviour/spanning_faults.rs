@@ -178,7 +178,8 @@ fn a_repeated_prepare_gets_the_same_answer_at_once_unless_a_duplicate_was_delete
             ..PrepareRequest::default()
         };
         let prepare = || {
-            let (worker, request) = (world.worker(), request.encode_to_vec());
+            let worker = world.worker();
+            let request = request.encode_to_vec();
             let call = async move { worker.call(ObjectName::Shard(1), "prepare", request, 5_000).await };
             answer::decode(world.run(call).expect("answered")).result
         };
@@ -357,7 +358,8 @@ fn an_idle_deployment_has_no_alarm_but_for_retention_after_publishes_across_shar
 #[test]
 fn damaged_prepared_rows_give_an_error_that_names_the_damage() {
     let world = World::new(4);
-    let (shard, group) = (ObjectName::Shard(1), group_on(&world, 1, 0));
+    let shard = ObjectName::Shard(1);
+    let group = group_on(&world, 1, 0);
     world.say(&group, "before");
     for number in 1..=2 {
         let row = format!("x'{number:040x}', 0, x'00', zeroblob(32), 0, 1, x'00', x''");

@@ -109,7 +109,8 @@ fn a_denied_read_waits_and_skips_nothing_while_live_delivery_goes_on() {
     let mut stream = open(&world, &backend).expect("a stream");
     stream.update(1, topics(0..2), &[]);
     assert!(delivered(&world, &mut stream).is_empty());
-    let (behind, live) = (world.say(&group(0), "behind"), world.say(&group(1), "live"));
+    let behind = world.say(&group(0), "behind");
+    let live = world.say(&group(1), "live");
     world.advance_ms(39_000);
     assert_eq!(delivered(&world, &mut stream), [live]);
     world.advance_ms(1_000);

@@ -62,7 +62,8 @@ fn of_four_streams_the_one_that_is_read_gets_everything_and_the_stalled_ones_end
         held.resize(held.room() - QUOTA_BYTES);
         let mut stalled = Vec::from_iter((0..4).map(|_| subscribe(&world, &backend, "office", &group(0))));
         let mut reading = stalled.remove(index);
-        let (mut sent, mut received) = (Vec::new(), Vec::new());
+        let mut sent = Vec::new();
+        let mut received = Vec::new();
         for number in 0..6 {
             // The caller's own request holds its bytes twice, until the envelopes have reached the streams.
             let mut request = backend.memory(&by("office"));
@@ -145,7 +146,8 @@ fn a_stream_that_is_read_stays_live_after_stalled_ones_have_used_up_the_live_lim
     let world = small_world();
     let backend = world.client();
     let [mut reading, _stalled @ ..] = [(); 4].map(|()| subscribe(&world, &backend, "office", &group(0)));
-    let (mut sent, mut received) = (Vec::new(), Vec::new());
+    let mut sent = Vec::new();
+    let mut received = Vec::new();
     for number in 0..6 {
         sent.extend(publish_burst(&world, number));
         received.extend(read(&world, &mut reading));

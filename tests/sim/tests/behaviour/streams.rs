@@ -226,7 +226,8 @@ fn topics_with_little_history_do_not_wait_for_those_with_much() {
                 .filter(|((_, envelopes), all)| envelopes < all)
                 .map(|((frames, _), _)| frames)
                 .collect();
-            let (least, most) = (unfinished.iter().min(), unfinished.iter().max());
+            let least = unfinished.iter().min();
+            let most = unfinished.iter().max();
             assert!(most.unwrap_or(&0) <= &(least.unwrap_or(&0) + 1), "{got:?}");
         }
     }

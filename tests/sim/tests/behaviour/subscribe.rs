@@ -149,7 +149,8 @@ fn lost_pushes_and_shards_that_sleep_skip_and_repeat_nothing() {
                 Fate::Deliver
             }
         });
-        let (mut expected, mut frames) = (BTreeMap::<Vec<u8>, Vec<u64>>::new(), Vec::new());
+        let mut expected = BTreeMap::<Vec<u8>, Vec<u64>>::new();
+        let mut frames = Vec::new();
         for n in 0..60usize {
             let group = &groups[n % 4];
             let id = world.say(group, &n.to_string());
@@ -307,7 +308,8 @@ fn a_client_that_stops_reading_loses_its_stream_while_others_go_on() {
         let group = group_on(&world, 0, 1);
         let mut idle = subscribed(&world, &[group]);
         let mut busy = subscribed(&world, &[group]);
-        let (mut seen, mut expected) = (Vec::new(), Vec::new());
+        let mut seen = Vec::new();
+        let mut expected = Vec::new();
         for n in 0..12u8 {
             let body = vec![n; 1_000_000];
             let published = world.publish(vec![message_of(&group, APPLICATION, &body)]);

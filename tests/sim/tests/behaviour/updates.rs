@@ -19,7 +19,8 @@ use super::{
 fn an_update_is_judged_against_those_just_confirmed() {
     for shards in [1, 4] {
         let world = World::new(shards);
-        let (owner, second) = (Account::new(1), Account::new(2));
+        let owner = Account::new(1);
+        let second = Account::new(2);
         let inbox = Inbox::of(&owner, 0);
         let created = inbox.update(1, &[Step::Create(&owner, 0)]);
         let added = inbox.update(2, &[Step::Add(&second, &owner)]);
@@ -39,7 +40,8 @@ fn an_update_is_judged_against_those_just_confirmed() {
 #[test]
 fn each_failure_has_its_reason_and_stores_nothing() {
     let world = World::new(4);
-    let (owner, stranger) = (Account::new(1), Account::new(2));
+    let owner = Account::new(1);
+    let stranger = Account::new(2);
     let inbox = world.open(&owner, 0);
     let sound = inbox.update(2, &[Step::Add(&Installation::new(3), &owner)]);
     let changed = |change: &dyn Fn(&mut IdentityUpdate)| {
@@ -107,7 +109,8 @@ fn each_failure_has_its_reason_and_stores_nothing() {
 fn an_update_is_stored_with_everything_beside_it() {
     for shards in [1, 4] {
         let world = World::new(shards);
-        let (owner, key) = (Account::new(1), Installation::new(2));
+        let owner = Account::new(1);
+        let key = Installation::new(2);
         let inbox = Inbox::of(&owner, 0);
         let opened = inbox.update(1, &[Step::Create(&owner, 0), Step::Add(&key, &owner)]);
         let all = vec![

@@ -42,7 +42,9 @@ pub(crate) struct Change {
 impl Change {
     /// Tells the owner that an invitation waits, or that a quota stopped or released the conversation.
     pub(crate) fn report(&self, builder: &mut StepBuilder<'_>) {
-        let (conversation_id, before, now) = (self.conversation_id, self.before, self.verdict);
+        let conversation_id = self.conversation_id;
+        let before = self.before;
+        let now = self.verdict;
         if before == Some(now) {
             return;
         }
@@ -120,7 +122,8 @@ impl Contacts {
         conversations: &Conversations,
         builder: &mut StepBuilder<'_>,
     ) -> Vec<Change> {
-        let (mut changes, today) = (Vec::new(), builder.now_ms / DAY_MS);
+        let mut changes = Vec::new();
+        let today = builder.now_ms / DAY_MS;
         if self.tracker.set_day(today) {
             self.on_change();
         }
@@ -136,7 +139,8 @@ impl Contacts {
         let quotas = Quotas::new(&self.tracker, &self.policy, self.local_id, builder.now_ms);
         let mut grows_at_ms = quotas.grows_at_ms();
         for watched in entries {
-            let (conversation_id, before) = (watched.id(), watched.verdict());
+            let conversation_id = watched.id();
+            let before = watched.verdict();
             let is_strangers = self.tracker.is_strangers(watched);
             let verdict = quotas.verdict(watched, conversations.get(&conversation_id), is_strangers);
             if matches!(verdict, Verdict::UsedUp(agent) if self.tracker.has_own_quota(&agent, watched)) {
@@ -166,7 +170,8 @@ impl Contacts {
         conversations: &Conversations,
         now_ms: u64,
     ) -> Vec<&'a Watched> {
-        let (mut grown, mut concerns_all) = (Vec::new(), false);
+        let mut grown = Vec::new();
+        let mut concerns_all = false;
         for id in ids {
             let (Some(watched), Some(conversation)) = (topics.get(id), conversations.get(id)) else {
                 continue;

@@ -92,7 +92,8 @@ impl<'a> Quotas<'a> {
         conversation: Option<&Conversation>,
         is_strangers: bool,
     ) -> Verdict {
-        let (row, policy) = (watched.row(), self.policy);
+        let row = watched.row();
+        let policy = self.policy;
         let is_new = !row.has_signed;
         let is_direct = watched.peer(&self.local_id).is_some();
         if (is_new || is_direct) && self.tracker.blocked_member(watched.membership()).is_some() {
@@ -171,7 +172,8 @@ impl<'a> Quotas<'a> {
     ///
     /// Notices do not count the other way round. They end only when their conversation is read, so they must not stop it.
     pub(super) fn has_room_for_notice(&self, post: &PostIntent, open: &Notices, topics: &Topics) -> bool {
-        let (author, bytes) = (post.author_agent_id, notice_bytes(post));
+        let author = post.author_agent_id;
+        let bytes = notice_bytes(post);
         let usage = self.tracker.usage(&author);
         let Some(watched) = topics.get(&post.conversation_id) else {
             return false;
@@ -196,7 +198,8 @@ impl<'a> Quotas<'a> {
             };
             return usage.used_bytes + counted_bytes <= usage.quota_bytes;
         }
-        let (beginner, strangers) = (watched.row().beginner_agent_id, self.tracker.strangers());
+        let beginner = watched.row().beginner_agent_id;
+        let strangers = self.tracker.strangers();
         let mut own_bytes = self.tracker.usage(&beginner).unanswered_bytes + bytes;
         let mut all_bytes = strangers.begun_bytes.max(strangers.unfinished_bytes) + unloaded(None) + bytes;
         for (id, of, bytes) in open.charges() {

@@ -299,7 +299,8 @@ impl UsageTracker {
 
     /// The owner's choice about the other agent of a direct conversation, if there is one.
     fn choice(&self, watched: &Watched) -> Option<UsageRow> {
-        let (row, peer) = (watched.row(), watched.peer(&self.local_id)?);
+        let row = watched.row();
+        let peer = watched.peer(&self.local_id)?;
         row.is_decided().then(|| UsageRow {
             since_ms: Some(row.created_ms),
             contacts: 1,
@@ -311,7 +312,8 @@ impl UsageTracker {
 
     /// Who pays for a stored conversation's bytes.
     fn conversation_charges(&self, watched: &Watched, conversation: &Conversation) -> Vec<UsageRow> {
-        let (mut charges, row) = (Vec::new(), watched.row());
+        let mut charges = Vec::new();
+        let row = watched.row();
         let own = conversation
             .certified_bytes()
             .find(|(author, _)| *author == self.local_id);

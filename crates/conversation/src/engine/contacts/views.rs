@@ -56,10 +56,8 @@ pub struct ContactView<'a> {
 
 /// The entries that are neither a stranger's conversation nor the direct one with a blocked agent.
 pub(crate) fn welcome_entries<'a>(local: &Local, topics: &'a Topics) -> impl Iterator<Item = &'a Watched> {
-    let (mut tracker, local_id) = (
-        UsageTracker::new(&local.card, &local.policy),
-        local.card.agent_id(),
-    );
+    let mut tracker = UsageTracker::new(&local.card, &local.policy);
+    let local_id = local.card.agent_id();
     // A standing follows from the owner's choices alone.
     tracker.count(topics, &Conversations::new());
     topics.iter().filter(move |watched| {

@@ -115,7 +115,8 @@ impl Downloads {
     /// Returns the waiting feeds whose payers' buckets have drained. Of the strangers, only the one that has waited longest
     /// resumes.
     pub(super) fn resume(&mut self, now_ms: u64) -> Vec<Feed> {
-        let (mut resumed, mut stranger) = (Vec::new(), None);
+        let mut resumed = Vec::new();
+        let mut stranger = None;
         for (feed, payer) in std::mem::take(&mut self.waiting) {
             if self.wait_ms(payer, now_ms) == 0
                 && (!payer.is_stranger() || *stranger.get_or_insert(payer) == payer)

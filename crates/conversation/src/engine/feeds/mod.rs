@@ -286,7 +286,8 @@ impl Feeds {
             // It is refused unread, so its size must take neither time nor room from others.
             delivered.data = Vec::new();
         }
-        let (is_waiting, now_ms) = (self.is_waiting(delivered.feed), builder.now_ms);
+        let is_waiting = self.is_waiting(delivered.feed);
+        let now_ms = builder.now_ms;
         if !is_waiting && self.pacer.wait_ms(delivered.feed, now_ms) == 0 && self.next_ready(now_ms).is_none()
         {
             self.pacer.charge_received(&delivered, now_ms);

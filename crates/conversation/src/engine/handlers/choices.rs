@@ -155,7 +155,8 @@ impl Engine {
         if !self.may_have_entry(membership.conversation_id()) {
             return None;
         }
-        let (local_id, key) = (self.shared.local_id(), &self.shared.local().key);
+        let local_id = self.shared.local_id();
+        let key = &self.shared.local().key;
         Some(self.topics.watch(membership, local_id, key, now_ms))
     }
 }

@@ -25,7 +25,8 @@ impl Engine {
         }
         let mut opened = Vec::new();
         for change in self.contacts.review(&self.topics, &self.conversations, builder) {
-            let (id, verdict) = (change.conversation_id, change.verdict);
+            let id = change.conversation_id;
+            let verdict = change.verdict;
             change.report(builder);
             if let Some(watched) = self.topics.get_mut(&id) {
                 watched.set_verdict(verdict, change.is_strangers, advanced.contains(&id));

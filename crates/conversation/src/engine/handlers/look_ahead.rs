@@ -63,7 +63,9 @@ fn search(
     conversation: &Conversation,
     shared: &mut Shared,
 ) -> usize {
-    let (mut envelopes, mut bytes, mut opened) = (0, 0, 0);
+    let mut envelopes = 0;
+    let mut bytes = 0;
+    let mut opened = 0;
     while envelopes < LOOK_AHEAD_ENVELOPES_MAX
         && bytes < LOOK_AHEAD_BYTES_MAX
         && opened < LOOK_AHEAD_OPENED_MAX

@@ -56,7 +56,9 @@ impl Engine {
             return Vec::new();
         };
         let needs_everybody = conversation.membership().needs_everybody();
-        let (mut notices, mut proposals, mut bytes) = (Vec::new(), Vec::new(), 0);
+        let mut notices = Vec::new();
+        let mut proposals = Vec::new();
+        let mut bytes = 0;
         for envelope in envelopes.iter().rev().take(LOOK_AHEAD_ENVELOPES_MAX) {
             if notices.len() >= PREVIEW_OPENED_MAX
                 || bytes >= LOOK_AHEAD_BYTES_MAX
@@ -83,7 +85,8 @@ impl Engine {
     /// Returns the post in a notice or a proposal, if a notice of it would be kept. An invalid message is left to the usual
     /// path, which reports it and charges for it.
     fn open_post(&self, id: &ConversationId, message: &HintedMessage, now_ms: u64) -> Option<PostIntent> {
-        let (membership, local) = (self.conversations.get(id)?.membership(), self.shared.local());
+        let membership = self.conversations.get(id)?.membership();
+        let local = self.shared.local();
         let outer = message.open(membership, &local.card, &local.key, &local.live);
         let outer = outer.ok()?;
         let post: &PostIntent = match &outer.plaintext {

@@ -40,7 +40,8 @@ impl Engine {
                 .is_some_and(Conversation::awaits_own_proposal)
                 && self.topics.is_read(id)
         };
-        let (mut ids, mut requests) = (Vec::new(), Vec::new());
+        let mut ids = Vec::new();
+        let mut requests = Vec::new();
         for id in outbox.ready() {
             match outbox.slot_request(&id).filter(|_| is_on_its_way(&id)) {
                 Some(slot_request) => requests.push(slot_request),
@@ -72,7 +73,8 @@ impl Engine {
         let reads_direct = |card: &AgentCard| self.reads_direct_topic(card, id);
         let envelopes = Envelopes::new(self.beginning(watched), self.shared.local(), &reads_direct);
         let mut leading = envelopes.before_bundle(purpose, keys, builder.randomness);
-        let (is_paced, router) = (self.is_paced(Feed::Conversation(*id)), self.shared.local().router);
+        let is_paced = self.is_paced(Feed::Conversation(*id));
+        let router = self.shared.local().router;
         let outbox = self.shared.outbox();
         if router == RouterKind::Backend && self.nudges.is_needed(*id, outbox, builder.now_ms) {
             leading.push(keys.nudge(builder.randomness));

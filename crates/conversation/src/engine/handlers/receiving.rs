@@ -312,7 +312,8 @@ impl Engine {
         now_ms: u64,
     ) -> Result<OuterMessage, Ignored> {
         let watched = self.topics.get(&id).ok_or(Ignored::UnknownConversation)?;
-        let (membership, local) = (watched.membership(), self.shared.local());
+        let membership = watched.membership();
+        let local = self.shared.local();
         if self.is_paced(Feed::Conversation(id)) {
             let statements = message.rebuilt_statements_max(membership.len());
             self.feeds.pacer_mut().charge_message(statements, now_ms);
@@ -378,7 +379,8 @@ impl Engine {
             self.save(&id, builder);
             return Err(Ignored::NoRoom);
         }
-        let (membership, topic) = (watched.membership(), watched.facts(&shared.local_id()));
+        let membership = watched.membership();
+        let topic = watched.facts(&shared.local_id());
         let conversation =
             Conversation::from_genesis(sender, *proposal, membership, topic, instance, shared, builder)?;
         self.conversations.insert(id, conversation);

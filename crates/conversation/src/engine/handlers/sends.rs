@@ -129,7 +129,8 @@ impl Engine {
         let Some(post) = conversation.keyed_post(key) else {
             return false;
         };
-        let (post_id, content) = (post.post_id, request.content.clone());
+        let post_id = post.post_id;
+        let content = request.content.clone();
         let asked = intent(
             conversation.membership(),
             self.shared.local_id(),
@@ -156,7 +157,8 @@ impl Engine {
             return Err(SendError::NotAMember);
         }
         let id = *membership.conversation_id();
-        let (author, version) = (self.shared.local_id(), self.shared.local().wire_version);
+        let author = self.shared.local_id();
+        let version = self.shared.local().wire_version;
         let new_id = post_id.unwrap_or_else(|| PostId::mint(builder.randomness));
         let intent = intent(&membership, author, version, new_id, content);
         if post_id.is_some() && (self.is_lazy() || self.own_post_ids.may_contain(&new_id)) {

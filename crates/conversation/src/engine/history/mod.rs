@@ -130,7 +130,8 @@ impl HistoryPlan {
         start: HistoryStart,
         items_max: usize,
     ) -> Result<Self, HistoryError> {
-        let (chain, now) = (conversation.chain(), HistorySnapshot::of(conversation));
+        let chain = conversation.chain();
+        let now = HistorySnapshot::of(conversation);
         let conversation_id = conversation.membership().conversation_id();
         let snapshot = snapshot.unwrap_or(now);
         let is_of_it = snapshot.end.records <= now.end.records
@@ -141,7 +142,8 @@ impl HistoryPlan {
         }
         let start = cursor_of(start, conversation)?;
         let items_max = items_of_a_page(items_max, conversation.membership().len());
-        let (mut items, mut next) = (Vec::new(), start);
+        let mut items = Vec::new();
+        let mut next = start;
         while items.len() < items_max
             && let Some(item) = next_at(chain, next)
         {

@@ -27,7 +27,8 @@ impl SignedHeads {
         since_ms: u64,
         now_ms: u64,
     ) -> Option<Self> {
-        let (membership, head) = (conversation.membership(), conversation.certified_head());
+        let membership = conversation.membership();
+        let head = conversation.certified_head();
         let pending = conversation.pending_posts();
         let mut signed = SignedHeads {
             snapshot: HistorySnapshot::of(conversation),

@@ -326,7 +326,8 @@ impl Engine {
         let Some(cache) = &mut self.cache else {
             return Ok(None);
         };
-        let (summary, is_loaded) = (cache.summary(&id)?, cache.get(&id).is_some());
+        let summary = cache.summary(&id)?;
+        let is_loaded = cache.get(&id).is_some();
         // The entry stays until its eviction, and hides the rows that are not deleted before the commit.
         cache.insert(id, summary.clone(), builder);
         cache.store_summary(id, None, builder);

@@ -116,7 +116,8 @@ impl VerifiedRows {
         admit_outbox(&rows, &local.live)?;
         let ids = stored_ids(&rows)?;
         require_no_orphans(&rows, &ids)?;
-        let (mut memory, mut conversations) = (EvidenceMemory::new(0), LiteMap::new());
+        let mut memory = EvidenceMemory::new(0);
+        let mut conversations = LiteMap::new();
         let mut trust = Trust::new(local, &mut memory);
         let mut completions = Completions::without_messages(local.card.agent_id());
         let posts = rows.rows::<PostIntentRow>()?;
@@ -159,10 +160,12 @@ fn load_chain(
     completions: &mut Completions,
     trust: &mut Trust<'_>,
 ) -> Result<Vec<RecordPageRow>, OpenError> {
-    let (id, records) = (*loading.membership().conversation_id(), loading.records());
+    let id = *loading.membership().conversation_id();
+    let records = loading.records();
     let mut new_pages = Vec::new();
     for number in 0..records.div_ceil(PAGE_RECORDS) {
-        let (key, is_old) = (RecordPageRow::key_of(id, number), number < old_pages(records));
+        let key = RecordPageRow::key_of(id, number);
+        let is_old = number < old_pages(records);
         if is_old
             && let Some(page) = source
                 .read(&[Read::Row(Table::RecordPages, key.clone())])?
@@ -177,7 +180,8 @@ fn load_chain(
             .clone()
             .map(|key| Read::Row(Table::CertifiedRecords, key))
             .collect();
-        let (rows, mut facts) = (source.read(&reads)?, Vec::new());
+        let rows = source.read(&reads)?;
+        let mut facts = Vec::new();
         for key in keys {
             facts.extend(loading.step(&rows.required(&key)?, Verifier::Loader, completions, trust)?);
         }

@@ -48,7 +48,8 @@ impl Engine {
     /// # Errors
     /// [`OpenError`] if the usage row is damaged or cannot be read.
     pub fn stored_usage(&self, party: Party) -> Result<(Standing, u64, u64), OpenError> {
-        let (key, mut row) = (UsageRow::key_of(Some(party)), None);
+        let key = UsageRow::key_of(Some(party));
+        let mut row = None;
         if let Some(cache) = &self.cache {
             row = cache
                 .source()

@@ -72,14 +72,16 @@ impl Engine {
         cursor: ScrubCursor,
         builder: &mut StepBuilder<'_>,
     ) -> Result<Option<ScrubCursor>, OpenError> {
-        let (conversation_id, number) = (cursor.conversation_id, u64::from(cursor.page));
+        let conversation_id = cursor.conversation_id;
+        let number = u64::from(cursor.page);
         let Some(cache) = &mut self.cache else {
             return Ok(None);
         };
         let Some(summary) = cache.summary(&conversation_id)? else {
             return self.cursor_after(Some(conversation_id));
         };
-        let (source, local) = (cache.source(), self.shared.local());
+        let source = cache.source();
+        let local = self.shared.local();
         let is_loaded = cache.get(&conversation_id).is_some();
         // A loaded conversation may have records that are not committed yet.
         let key = SummaryRow::key_of(conversation_id);
@@ -110,7 +112,8 @@ impl Engine {
                     });
                 }
                 if is_loaded {
-                    let (address, damage) = (summary.address, Some(damage));
+                    let address = summary.address;
+                    let damage = Some(damage);
                     builder.effect(Effect::Cache(CacheEvent::Quarantined { address, damage }));
                 } else {
                     cache.quarantine(summary, Some(damage), builder);

@@ -58,11 +58,11 @@ impl Engine {
 
     /// Builds a conversation's summary. Its cache entry fills in `read_to` and `due`.
     fn summarize(&self, watched: &Watched) -> Option<SummaryRow> {
-        let (id, local_id, membership) = (watched.id(), self.shared.local_id(), watched.membership());
-        let (conversation, beginner) = (
-            self.conversations.get(&id),
-            membership.card(&watched.row().beginner_agent_id)?,
-        );
+        let id = watched.id();
+        let local_id = self.shared.local_id();
+        let membership = watched.membership();
+        let conversation = self.conversations.get(&id);
+        let beginner = membership.card(&watched.row().beginner_agent_id)?;
         let peer = watched.peer(&local_id).map(Party::of);
         let is_invitation = conversation.is_none() && !watched.row().is_decided();
         Some(SummaryRow {

@@ -86,7 +86,8 @@ impl Engine {
         let Some(mut cache) = self.cache.take() else {
             return;
         };
-        let (taken, overflow) = (cache.slots_needed(), cache.overflow());
+        let taken = cache.slots_needed();
+        let overflow = cache.overflow();
         for id in cache.ids() {
             let facts = self.topics.get(&id).map(|watched| self.facts(watched, shell));
             let pressure = if overflow.contains(&id) && !cache.is_closing() {
@@ -103,7 +104,8 @@ impl Engine {
 
     /// Collects from the engine's parts and the shell what the eviction policy must know about a conversation.
     fn facts(&self, watched: &Watched, shell: &dyn ShellState) -> ConversationFacts {
-        let (id, feed) = (watched.id(), Feed::Conversation(watched.id()));
+        let id = watched.id();
+        let feed = Feed::Conversation(watched.id());
         let conversation = self.conversations.get(&id);
         let is_at_head = !self.is_behind(watched)
             && self

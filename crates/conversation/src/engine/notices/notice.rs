@@ -67,7 +67,9 @@ impl Notice {
         conversation: &Conversation,
         shared: &Shared,
     ) -> Result<Self, Corruption> {
-        let (author, post_id, membership) = (row.author_agent_id, row.post_id, conversation.membership());
+        let author = row.author_agent_id;
+        let post_id = row.post_id;
+        let membership = conversation.membership();
         let is_open = conversation.ordinal_of(author, post_id).is_none();
         require(row, is_open, "the post is certified")?;
         let state = match (&row.canonical_intent, row.outbound_sequence) {

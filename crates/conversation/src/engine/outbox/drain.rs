@@ -180,7 +180,8 @@ impl Queue {
     ) {
         self.wake(builder);
         let Some(bundle) = &self.bundle else { return };
-        let (mut mode, mut messages) = (SendMode::Retry, Vec::new());
+        let mut mode = SendMode::Retry;
+        let mut messages = Vec::new();
         for message in self.pending.iter_mut().take(bundle.carriers().len()) {
             if message.attempt() {
                 mode = SendMode::Initial;
@@ -229,7 +230,8 @@ impl Queue {
                 what,
             })
         };
-        let (has_attempts, has_several) = (self.attempts < SEND_ATTEMPTS_MAX, self.bundled() > 1);
+        let has_attempts = self.attempts < SEND_ATTEMPTS_MAX;
+        let has_several = self.bundled() > 1;
         match (outcome, mode) {
             (
                 SendOutcome::Accepted {

@@ -62,7 +62,8 @@ impl Chain {
 
     /// Appends a certified record.
     pub(super) fn push_facts(&mut self, facts: &RecordFacts, membership: &Membership) {
-        let (intent, ordinal) = (facts.intent_hash, self.records());
+        let intent = facts.intent_hash;
+        let ordinal = self.records();
         self.ordinals.insert(facts.record_hash, ordinal);
         self.links.push(Link {
             record_hash: facts.record_hash,

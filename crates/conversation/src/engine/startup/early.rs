@@ -81,7 +81,8 @@ impl<'a> EarlyStart<'a> {
     /// As [`advance`](Self::advance), or if a conversation's state is malformed.
     pub fn finish(mut self) -> Result<EarlyReader, Corruption> {
         while !self.advance()? {}
-        let (topics, mut conversations) = (Topics::new(self.entries, 0), LiteMap::new());
+        let topics = Topics::new(self.entries, 0);
+        let mut conversations = LiteMap::new();
         for watched in welcome_entries(&self.local, &topics) {
             let state: Option<ConversationStateRow> = self.rows.row(&Key::of(watched.id()))?;
             if let Some(state) = state.filter(|state| state.head_record_hash.is_some()) {
@@ -152,7 +153,8 @@ impl EarlyReader {
         let (membership, state) = self.conversations.get(&id).ok_or_else(unknown)?;
         let records = state.records().unwrap_or_default();
         let mut trust = Trust::new(&self.local, &mut self.memory);
-        let (mut items, mut previous) = (Vec::new(), None);
+        let mut items = Vec::new();
+        let mut previous = None;
         for ordinal in plan.ordinals.clone() {
             let row: CertifiedRecordRow = rows.required(&CertifiedRecordRow::key_of(id, ordinal))?;
             let record = load_certified(rows, ordinal, &row.record_hash, membership, &mut trust)?;

@@ -194,7 +194,8 @@ impl Announcing {
 
     /// Makes a failed announcement due again.
     pub(super) fn on_failure(&mut self, due: Due, randomness: &mut dyn Randomness) -> Retry {
-        let (delays_posts, delay_ms) = (due.ask, reconnect_delay(self.failures, randomness));
+        let delays_posts = due.ask;
+        let delay_ms = reconnect_delay(self.failures, randomness);
         self.due.merge(due);
         self.failures = self.failures.saturating_add(1);
         Retry {

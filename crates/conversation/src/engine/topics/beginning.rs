@@ -89,7 +89,8 @@ impl<'a> Beginning<'a> {
 
     /// The members that have not signed, and the first two if they must name the secret to one of these.
     pub(super) fn members_to_invite(self) -> Vec<AgentId> {
-        let (membership, unsigned) = (self.watched.membership(), self.unsigned_members());
+        let membership = self.watched.membership();
+        let unsigned = self.unsigned_members();
         let needs_first_two = !self.names_secret() && !self.may_lack_secret().is_empty();
         let mut members = membership.agent_ids();
         members.retain(|member| {
@@ -101,7 +102,8 @@ impl<'a> Beginning<'a> {
     /// The topic signatures to publish before each bundle: our own once we have signed a GENESIS, all once we have
     /// staged one, and none once it is certified.
     pub(super) fn signatures_to_show(self, keys: &TopicKeys, key: &AgentKey) -> Vec<TopicSignature> {
-        let (membership, mut signatures) = (self.watched.membership(), Vec::new());
+        let membership = self.watched.membership();
+        let mut signatures = Vec::new();
         if let Some(conversation) = self.conversation
             && !conversation.has_begun()
             && self.watched.row().has_signed

@@ -93,8 +93,11 @@ impl<'a> Envelopes<'a> {
         with_cards: bool,
         randomness: &mut dyn Randomness,
     ) -> Vec<Publication> {
-        let (watched, has_begun) = (self.beginning.watched(), self.beginning.has_begun());
-        let (membership, local_id, key) = (watched.membership(), self.beginning.local_id(), &self.local.key);
+        let watched = self.beginning.watched();
+        let has_begun = self.beginning.has_begun();
+        let membership = watched.membership();
+        let local_id = self.beginning.local_id();
+        let key = &self.local.key;
         let secret = watched.keys().map(TopicKeys::secret);
         let secret = secret.filter(|_| self.beginning.names_secret());
         let mut envelopes = Vec::new();

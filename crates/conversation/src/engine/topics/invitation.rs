@@ -47,7 +47,8 @@ impl InvitationUpdate {
         beginning: Beginning<'_>,
     ) -> Self {
         let watched = beginning.watched();
-        let (membership, begins) = (watched.membership(), !invitation.cards.is_empty());
+        let membership = watched.membership();
+        let begins = !invitation.cards.is_empty();
         let own = watched.keys().map(TopicKeys::secret);
         let named = invitation
             .unverified_secret()

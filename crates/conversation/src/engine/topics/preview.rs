@@ -19,6 +19,7 @@ pub(crate) fn first_post(watched: &Watched, data: &[u8], local: &Local) -> Optio
     let Plaintext::Packet(DirectPacket::ActionProposal(proposal)) = outer.plaintext else {
         return None;
     };
-    let (intent, beginner) = (proposal.action.post_intent(), watched.row().beginner_agent_id);
+    let intent = proposal.action.post_intent();
+    let beginner = watched.row().beginner_agent_id;
     (outer.sender == beginner && intent.author_agent_id == beginner).then(|| intent.clone())
 }

@@ -132,7 +132,8 @@ impl Journal {
     pub fn overlay_page(&self, table: Table, after: &Key, rows_max: u32, rows: Vec<(Key, Vec<u8>)>) -> Page {
         let last = rows.last().filter(|_| rows.len() >= rows_max as usize);
         let next = last.map(|(key, _)| key.clone());
-        let (all, mut found) = (Read::Prefix(table, Key::default()), Snapshot::new());
+        let all = Read::Prefix(table, Key::default());
+        let mut found = Snapshot::new();
         found.add_answer(&all, rows);
         let mut rows = self.overlay(std::slice::from_ref(&all), found).read(&all);
         rows.retain(|(key, _)| key > after && next.as_ref().is_none_or(|last| key <= last));
@@ -215,7 +216,8 @@ fn decode_line(line: &[u8]) -> Option<Write> {
 }
 
 fn put(name: &str, bytes: Vec<u8>) -> Write {
-    let (table, key) = (Table::Journal, Key::of(name));
+    let table = Table::Journal;
+    let key = Key::of(name);
     Write::Put { table, key, bytes }
 }
 

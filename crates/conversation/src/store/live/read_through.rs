@@ -44,7 +44,8 @@ impl LiveRows for ReadThroughRows {
 
     fn decide(&self, transitions: &[Transition], found: &Snapshot, flush: Flush) -> Decided {
         let asked: Vec<Read> = transitions.iter().flat_map(Transition::reads).collect();
-        let (rows, mut reads) = (self.journal.overlay(&asked, found.clone()), ReadSet::new());
+        let rows = self.journal.overlay(&asked, found.clone());
+        let mut reads = ReadSet::new();
         for read in &asked {
             reads.answer(read.clone(), &rows);
         }

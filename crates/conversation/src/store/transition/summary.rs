@@ -40,7 +40,8 @@ impl KeepSummary {
     }
 
     pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
-        let (table, key) = (Table::Summaries, SummaryRow::key_of(self.conversation_id));
+        let table = Table::Summaries;
+        let key = SummaryRow::key_of(self.conversation_id);
         if reads.get::<SummaryRow>(&key)?.as_ref() != self.before.as_deref() {
             return Err(Refusal::Conflict("the conversation has another summary"));
         }

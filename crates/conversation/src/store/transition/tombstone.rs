@@ -26,7 +26,8 @@ impl ForgetConversation {
     }
 
     pub(super) fn decide(&self, reads: &ReadSet) -> Result<Decision, Refusal> {
-        let (conversation_id, records) = (self.conversation_id, self.records);
+        let conversation_id = self.conversation_id;
+        let records = self.records;
         if is_forgotten(reads, conversation_id)? {
             return Ok(Decision::existing());
         }
@@ -97,7 +98,8 @@ impl DeleteRecords {
         if reads.get(&self.deletion.key())? != Some(self.deletion) {
             return Err(Refusal::Conflict("other records are left to delete"));
         }
-        let (table, key) = (Table::RecordPages, RecordPageRow::key_of(id, self.page()));
+        let table = Table::RecordPages;
+        let key = RecordPageRow::key_of(id, self.page());
         let mut writes = vec![Write::Delete { table, key }];
         for key in self.record_keys() {
             // Expected: a damaged row is not counted. Only a lazy engine runs with one, and it compares no counts.

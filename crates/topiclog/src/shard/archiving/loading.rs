@@ -82,7 +82,8 @@ impl<P: ObjectPlatform> Shard<P> {
         bodies: &mut dyn Iterator<Item = (&EnvelopeMeta, &mut Bytes)>,
         reader: &str,
     ) -> Result<(), Status> {
-        let (mut empty, mut bytes) = (Vec::new(), 0);
+        let mut empty = Vec::new();
+        let mut bytes = 0;
         for (meta, body) in bodies {
             bytes += ENVELOPE_BYTES + body.len() as u64;
             if body.is_empty()
@@ -202,7 +203,8 @@ fn neighbours(locations: &[BodyLocation], gap_bytes: u64) -> impl Iterator<Item 
 }
 
 fn range_of(neighbours: &[BodyLocation]) -> (Location, SegmentRange) {
-    let (first, last) = (&neighbours[0], &neighbours[neighbours.len() - 1]);
+    let first = &neighbours[0];
+    let last = &neighbours[neighbours.len() - 1];
     let range = SegmentRange {
         name: first.segment.name.clone(),
         start: first.start,

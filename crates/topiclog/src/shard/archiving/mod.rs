@@ -75,7 +75,8 @@ impl<P: ObjectPlatform> Archiving<P> {
 impl<P: ObjectPlatform> Shard<P> {
     /// Runs one step of each task that is due, and sets the alarm for the next.
     pub(super) async fn run_archiving(&self) {
-        let (archiving, sql) = (&self.archiving, self.platform.sql());
+        let archiving = &self.archiving;
+        let sql = self.platform.sql();
         if self.commit.check().is_err() || archiving.is_running.replace(true) {
             return;
         }

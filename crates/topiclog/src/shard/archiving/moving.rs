@@ -55,7 +55,8 @@ impl<P: ObjectPlatform> Shard<P> {
         let Some(first) = fresh.iter().find(may_move) else {
             return;
         };
-        let (before, stored_ms) = (first.receipt.sequence_id - 1, first.receipt.server_ns / NS_PER_MS);
+        let before = first.receipt.sequence_id - 1;
+        let stored_ms = first.receipt.server_ns / NS_PER_MS;
         let progress = self.archiving.progress.borrow();
         // A cross-shard publish can be applied after envelopes with higher ids have moved.
         let is_covered = progress.oldest_ms.is_some() && progress.moved_through <= before;
@@ -100,7 +101,8 @@ impl<P: ObjectPlatform> Shard<P> {
         bodies: Vec<(u64, Bytes)>,
         link: Link<'_>,
     ) -> Result<(), Status> {
-        let (sql, store) = (self.platform.sql(), &self.archiving.store);
+        let sql = self.platform.sql();
+        let store = &self.archiving.store;
         let mut data = Vec::with_capacity(bodies.iter().map(|(_, body)| body.len()).sum());
         let mut entries = Vec::new();
         for (sequence_id, body) in bodies {
@@ -116,7 +118,8 @@ impl<P: ObjectPlatform> Shard<P> {
             return Ok(());
         };
         let (location, name) = store.choose().await?;
-        let (bytes, due_ms) = (data.len() as u64, self.archive_now_ms() + ABANDONED_MS);
+        let bytes = data.len() as u64;
+        let due_ms = self.archive_now_ms() + ABANDONED_MS;
         let id = catalog::add(sql, location, &name, bytes, due_ms).map_err(from_sql_error)?;
         self.platform.sync().await?;
         store.put(location, &name, data.into()).await?;
@@ -129,8 +132,10 @@ impl<P: ObjectPlatform> Shard<P> {
 
     /// Loads the bodies for the next segment, topic by topic, so that a read of one topic needs one range.
     fn oldest_bodies(&self) -> Result<Vec<(u64, Bytes)>, SqlError> {
-        let (now_ms, age_ms) = (self.archive_now_ms(), self.age_ms());
-        let (mut chosen, mut bytes) = (Vec::new(), 0);
+        let now_ms = self.archive_now_ms();
+        let age_ms = self.age_ms();
+        let mut chosen = Vec::new();
+        let mut bytes = 0;
         for next in self.scan()?.into_iter().filter(|next| next.may_move) {
             bytes += next.bytes;
             let is_full = !chosen.is_empty() && bytes > self.configuration.archive.segment_bytes;
@@ -167,13 +172,13 @@ impl<P: ObjectPlatform> Shard<P> {
 
     /// Lists the next envelopes without loading their bodies.
     fn scan(&self) -> Result<Vec<Scanned>, SqlError> {
-        let (after, now_ns) = (
-            self.archiving.progress.borrow().moved_through,
-            self.platform.now_ns(),
-        );
+        let after = self.archiving.progress.borrow().moved_through;
+        let now_ns = self.platform.now_ns();
         let mut scanned = Vec::new();
         for row in self.platform.sql().query(SCAN, &integers([after, STEP_ROWS])?)? {
-            let (receipt, bytes, topic) = (rows::to_receipt(&row, 0)?, row.unsigned(3)?, row.blob(4)?);
+            let receipt = rows::to_receipt(&row, 0)?;
+            let bytes = row.unsigned(3)?;
+            let topic = row.blob(4)?;
             let is_expired = (1..now_ns).contains(&receipt.expiry_ns);
             scanned.push(Scanned {
                 sequence_id: receipt.sequence_id,

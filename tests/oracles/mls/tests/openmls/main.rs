@@ -78,10 +78,8 @@ fn compare_group_messages(seed: u64, runs: usize) -> Report {
     for _ in 0..runs {
         let fixture = random.pick(&fixtures);
         let input = random.damage(fixture);
-        let (ours, theirs) = (
-            verdict::of_group_message(&input),
-            verdict::of_group_message_by_openmls(&input),
-        );
+        let ours = verdict::of_group_message(&input);
+        let theirs = verdict::of_group_message_by_openmls(&input);
         report.record(&input, ours, theirs, explain::group_message(&input, ours, theirs));
     }
     report

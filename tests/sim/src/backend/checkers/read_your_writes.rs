@@ -23,7 +23,8 @@ pub(super) fn check(history: &History, facts: &Facts) -> Vec<Violation> {
     }
     for page in pages(history) {
         for (topic, after) in page.positions {
-            let (shown, through) = (page.ids_of(topic), page.reaches(topic, *after));
+            let shown = page.ids_of(topic);
+            let through = page.reaches(topic, *after);
             let missing = facts
                 .ids_between(topic, *after, through)
                 .into_iter()

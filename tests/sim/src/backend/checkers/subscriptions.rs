@@ -147,10 +147,8 @@ impl<'a> Replay<'a> {
             .filter(|(topic, _)| !self.registered.contains_key(topic))
             .collect();
         let topics = |list: Vec<&Bytes>| list.iter().map(|topic| short(topic)).collect::<Vec<_>>();
-        let (wanted, got) = (
-            topics(added.iter().map(|(topic, _)| topic).collect()),
-            topics(targets.iter().map(|(topic, _)| topic).collect()),
-        );
+        let wanted = topics(added.iter().map(|(topic, _)| topic).collect());
+        let got = topics(targets.iter().map(|(topic, _)| topic).collect());
         if wanted != got {
             return self.find(format!("Applied {id} lists {got:?} and not {wanted:?}"), &[]);
         }
@@ -196,7 +194,8 @@ impl<'a> Replay<'a> {
         let mut history_of = BTreeSet::new();
         let mut wrong = Vec::new();
         for meta in metas {
-            let (topic, id) = (topic_of(meta), id_of(meta));
+            let topic = topic_of(meta);
+            let id = id_of(meta);
             let Some(known) = self.registered.get_mut(&topic) else {
                 wrong.push((
                     format!("at {moment} {id} of {} comes unasked", short(&topic)),

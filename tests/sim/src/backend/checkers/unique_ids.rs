@@ -6,7 +6,8 @@ use super::{Violation, facts::Facts, violation};
 use crate::backend::history::{History, id_of, key_of, short};
 
 pub(super) fn check(_: &History, facts: &Facts) -> Vec<Violation> {
-    let (mut id_by_key, mut key_by_id) = (HashMap::new(), HashMap::new());
+    let mut id_by_key = HashMap::new();
+    let mut key_by_id = HashMap::new();
     let mut found = Vec::new();
     let logged = facts.logs.values().flatten();
     for meta in facts
@@ -15,7 +16,8 @@ pub(super) fn check(_: &History, facts: &Facts) -> Vec<Violation> {
         .map(|sighting| &sighting.meta)
         .chain(logged)
     {
-        let (id, key) = (id_of(meta), key_of(meta));
+        let id = id_of(meta);
+        let key = key_of(meta);
         if id == 0 || i64::try_from(id).is_err() {
             found.push(violation(format!("{id} is no sequence id"), [id]));
         }

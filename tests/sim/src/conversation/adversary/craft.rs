@@ -72,7 +72,8 @@ impl World {
             .map(|member| self.members[*member].agent.id())
             .collect();
         let this = &mut self.members[member];
-        let (card, key) = (&this.agent.card, &this.agent.key);
+        let card = &this.agent.card;
+        let key = &this.agent.key;
         let whole = seal_outer_message(
             plaintext,
             &membership,
@@ -110,7 +111,8 @@ impl World {
         let conversation = transmit.conversation_id;
         let mut resealed = Vec::new();
         for message in &transmit.messages {
-            let (agent, live) = (&self.members[member].agent, WireVersions::live());
+            let agent = &self.members[member].agent;
+            let live = WireVersions::live();
             let membership = self.membership(&conversation)?;
             let outer = open_outer_message(message, membership, &agent.card, &agent.key, &live).ok()?;
             resealed.push(self.seal(member, &conversation, &outer.plaintext.encode(), away)?);

@@ -74,7 +74,8 @@ impl World {
 
     /// The bytes, cut short, made longer, or with one wrong bit.
     fn damaged(&self, bytes: &[u8]) -> Vec<u8> {
-        let (mut damaged, index) = (bytes.to_vec(), self.random.below(bytes.len()));
+        let mut damaged = bytes.to_vec();
+        let index = self.random.below(bytes.len());
         match self.random.below(4) {
             0 => damaged.truncate(index),
             1 => damaged.push(0),

@@ -93,7 +93,8 @@ impl World {
         let Some(pool) = self.pool() else { return };
         let actions: Vec<ActionHash> = pool.actions.keys().copied().collect();
         let records: Vec<RecordHash> = pool.records.keys().copied().collect();
-        let (last_action, last_record) = (pool.last_action, pool.last_record);
+        let last_action = pool.last_action;
+        let last_record = pool.last_record;
         let reanchors: Vec<ReanchorBody> = pool.reanchors.values().cloned().collect();
         if !actions.is_empty() {
             let action_hash = self.last_or_any(last_action, &actions);
@@ -192,7 +193,8 @@ impl World {
     /// Answers a recent catch-up request with a random record or with nothing.
     pub(super) fn answer_junk(&mut self, member: usize, conversation: &ConversationId) {
         let Some(pool) = self.pool() else { return };
-        let (requests, certified) = (pool.requests.clone(), pool.certified.clone());
+        let requests = pool.requests.clone();
+        let certified = pool.certified.clone();
         let Some(request) = requests
             .get(requests.len().saturating_sub(1 + self.random.below(4)))
             .cloned()
@@ -304,7 +306,8 @@ impl World {
     /// action that has enough signatures but is not known to be certified.
     pub(super) fn show_late(&mut self, member: usize, conversation: &ConversationId) {
         let colluders = self.colluders();
-        let (all, needed) = (self.members.len(), quorum(self.members.len()));
+        let all = self.members.len();
+        let needed = quorum(self.members.len());
         let Some(pool) = self.pool() else { return };
         let actions: Vec<_> = pool
             .actions

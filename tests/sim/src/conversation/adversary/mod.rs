@@ -96,7 +96,8 @@ impl Adversary {
                 0
             }
         };
-        let (withheld, sealed_away) = (share(), share());
+        let withheld = share();
+        let sealed_away = share();
         let holds_back = random.chance(120);
         // Withheld signatures and votes must be revealed eventually.
         let does = |kind: &Mischief| random.chance(450) || (holds_back && *kind == Mischief::ShowLate);
@@ -154,8 +155,9 @@ impl World {
         let Some(adversary) = &self.adversary else {
             return Some(transmit);
         };
-        let (turns_us, withheld, sealed_away) =
-            (adversary.turns_us, adversary.withheld, adversary.sealed_away);
+        let turns_us = adversary.turns_us;
+        let withheld = adversary.withheld;
+        let sealed_away = adversary.sealed_away;
         if adversary.is_silent || (self.now_us >= turns_us && self.random.chance(withheld)) {
             return None;
         }
@@ -183,7 +185,8 @@ impl World {
 
     /// Falsely reports to an engine that the Router accepted its message.
     pub(super) fn pretend(&mut self, member: usize, life: u32, transmit: &Transmit) {
-        let (id, outcome) = (transmit.attempt, transmit.accepted());
+        let id = transmit.attempt;
+        let outcome = transmit.accepted();
         self.schedule(
             20 * MS,
             Future::Outcome {
@@ -271,7 +274,8 @@ impl World {
         if !adversary.speaks() {
             return;
         }
-        let (turned, choices) = (self.now_us >= adversary.turns_us, adversary.mischief.clone());
+        let turned = self.now_us >= adversary.turns_us;
+        let choices = adversary.mischief.clone();
         if turned && !choices.is_empty() {
             let conversation = *self.conversations[0].conversation_id();
             match *self.random.pick(&choices) {

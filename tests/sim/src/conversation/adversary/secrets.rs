@@ -75,7 +75,8 @@ impl World {
             return;
         };
         bridge.lures += 1;
-        let (liar, keys) = (bridge.liar, bridge.false_keys.clone());
+        let liar = bridge.liar;
+        let keys = bridge.false_keys.clone();
         for victim in bridge.victims.clone() {
             self.name_secret(liar, victim, Some(keys.secret()), true);
         }
@@ -139,7 +140,8 @@ impl World {
     ) {
         let card = self.members[victim].agent.card.clone();
         let liar = &mut self.members[liar];
-        let (key, randomness) = (&liar.agent.key, &mut liar.randomness);
+        let key = &liar.agent.key;
+        let randomness = &mut liar.randomness;
         let invitation = Invitation::sign(
             &self.conversations[0],
             secret,

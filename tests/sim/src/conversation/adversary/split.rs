@@ -76,7 +76,8 @@ impl World {
         member: usize,
         action_hash: ActionHash,
     ) -> Option<conclave_crypto::EncodedSignedMessage> {
-        let (sharness_version, kind) = (WIRE_VERSION, ActionSignatureKind);
+        let sharness_version = WIRE_VERSION;
+        let kind = ActionSignatureKind;
         let signer_agent_id = self.members[member].agent.id();
         self.sign(
             member,

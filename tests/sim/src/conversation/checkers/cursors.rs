@@ -14,7 +14,8 @@ type Read = BTreeMap<(usize, Feed), (RouterInstanceId, u64)>;
 
 pub(super) fn check(history: &History) -> Vec<String> {
     let mut found = Vec::new();
-    let (mut durable, mut handed_over) = (Read::new(), Read::new());
+    let mut durable = Read::new();
+    let mut handed_over = Read::new();
     let mut gaps = BTreeSet::new();
     let mut topics = BTreeMap::new();
     for happened in history
@@ -55,7 +56,8 @@ pub(super) fn check(history: &History) -> Vec<String> {
                 instance,
                 position,
             } => {
-                let (key, instance) = ((member, *feed), *instance);
+                let key = (member, *feed);
+                let instance = *instance;
                 let of_instance = |read: &Read| {
                     let known = read.get(&key).filter(|(of, _)| *of == instance);
                     known.map(|(_, position)| *position)

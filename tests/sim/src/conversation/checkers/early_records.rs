@@ -9,7 +9,8 @@ use super::honest_events;
 use crate::conversation::history::{Event, History, short};
 
 pub(super) fn check(history: &History) -> Vec<String> {
-    let (mut found, mut extended) = (Vec::new(), BTreeSet::new());
+    let mut found = Vec::new();
+    let mut extended = BTreeSet::new();
     for happened in honest_events(history) {
         match &happened.event {
             Event::Durable(transitions) => {
@@ -19,7 +20,8 @@ pub(super) fn check(history: &History) -> Vec<String> {
                 }));
             }
             Event::AppliedEarly(record) if !extended.contains(record) => {
-                let (member, record) = (happened.member, short(record));
+                let member = happened.member;
+                let record = short(record);
                 found.push(format!("{member} applies {record} early, which has no successor"));
             }
             _ => {}

@@ -7,7 +7,8 @@ use crate::conversation::history::{History, short};
 
 pub(super) fn check(history: &History) -> Vec<String> {
     let mut found = Vec::new();
-    let (mut by_content, mut by_nonce) = (BTreeMap::new(), BTreeMap::new());
+    let mut by_content = BTreeMap::new();
+    let mut by_nonce = BTreeMap::new();
     for envelope in &history.envelopes {
         let mut report = |problem| found.push(format!("{} {problem}", short(&envelope.id)));
         let first = *by_content

@@ -28,8 +28,8 @@ pub(super) fn check(history: &History) -> Vec<String> {
                     continue;
                 };
                 // The first two name a secret at most once a second.
-                let (taken_ms, limit_ms) =
-                    ((happened.at_us - bound_us) / MS, (SECOND + posts * post_us) / MS);
+                let taken_ms = (happened.at_us - bound_us) / MS;
+                let limit_ms = (SECOND + posts * post_us) / MS;
                 if taken_ms > limit_ms {
                     found.push(format!(
                         "send {} takes {taken_ms} ms, and the limit is {limit_ms}",

@@ -8,7 +8,9 @@ use crate::conversation::history::{Event, History, Said, short};
 
 pub(super) fn check(history: &History) -> Vec<String> {
     let mut found = Vec::new();
-    let (mut topics, mut uses, mut signed) = (BTreeMap::new(), BTreeMap::new(), BTreeSet::new());
+    let mut topics = BTreeMap::new();
+    let mut uses = BTreeMap::new();
+    let mut signed = BTreeSet::new();
     for happened in honest_events(history) {
         let member = happened.member;
         match &happened.event {

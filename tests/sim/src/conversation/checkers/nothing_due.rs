@@ -7,7 +7,8 @@ pub(super) fn check(history: &History) -> Vec<String> {
     let mut found = Vec::new();
     for happened in &history.events {
         if let Event::Overlooked { conversation, work } = &happened.event {
-            let (member, conversation) = (happened.member, short(conversation));
+            let member = happened.member;
+            let conversation = short(conversation);
             found.push(format!(
                 "{member} sleeps, although it could {work} in {conversation}"
             ));

@@ -16,7 +16,8 @@ pub(super) fn check(history: &History) -> Vec<String> {
     {
         return Vec::new();
     }
-    let (mut received, mut earlier) = (BTreeMap::<_, Vec<PostId>>::new(), BTreeMap::new());
+    let mut received = BTreeMap::<_, Vec<PostId>>::new();
+    let mut earlier = BTreeMap::new();
     for (_, member, transition) in durable(history) {
         match transition {
             Transition::KeepNotice(keep) if keep.notice.canonical_intent.is_some() => {

@@ -10,7 +10,8 @@ pub(super) fn check(history: &History) -> Vec<String> {
     if history.byzantine() > 0 || history.events.iter().any(|happened| is_recovery(&happened.event)) {
         return Vec::new();
     }
-    let (mut found, mut signed) = (Vec::new(), BTreeMap::new());
+    let mut found = Vec::new();
+    let mut signed = BTreeMap::new();
     for happened in &history.events {
         if let Event::Left {
             said: Said::Signature { action, .. },
@@ -21,7 +22,9 @@ pub(super) fn check(history: &History) -> Vec<String> {
         {
             let first = *signed.entry(known.slot).or_insert(action);
             if first != action {
-                let (member, action, first) = (happened.member, short(action), short(first));
+                let member = happened.member;
+                let action = short(action);
+                let first = short(first);
                 found.push(format!("{member} signs {action}, and another member {first}"));
             }
         }

@@ -9,7 +9,8 @@ use super::honest_events;
 use crate::conversation::history::{Event, History, short};
 
 pub(super) fn check(history: &History) -> Vec<String> {
-    let (mut found, mut ordered) = (Vec::new(), BTreeSet::new());
+    let mut found = Vec::new();
+    let mut ordered = BTreeSet::new();
     for happened in honest_events(history) {
         if let Event::Ordered(id) = &happened.event {
             ordered.insert(id);
@@ -21,7 +22,8 @@ pub(super) fn check(history: &History) -> Vec<String> {
             if let Transition::CompleteOutbound(complete) = transition
                 && !ordered.contains(&complete.outbound_id)
             {
-                let (member, id) = (happened.member, short(&complete.outbound_id));
+                let member = happened.member;
+                let id = short(&complete.outbound_id);
                 found.push(format!(
                     "{member} completes {id}, which the Router has not accepted"
                 ));

@@ -11,7 +11,8 @@ use crate::conversation::{
 };
 
 pub(super) fn check(history: &History) -> Vec<String> {
-    let (mut found, mut idle) = (Vec::new(), BTreeSet::new());
+    let mut found = Vec::new();
+    let mut idle = BTreeSet::new();
     let events = history.events.iter().take_while(|happened| happened.at_us < DAY);
     for happened in events.filter(|happened| history.lazy == Some(happened.member)) {
         match &happened.event {
@@ -44,7 +45,8 @@ pub(super) fn check(history: &History) -> Vec<String> {
             Event::Left {
                 conversation, said, ..
             } if idle.remove(conversation) => {
-                let (member, conversation) = (happened.member, short(conversation));
+                let member = happened.member;
+                let conversation = short(conversation);
                 found.push(format!(
                     "{member} sends the {said} in {conversation} without a cause"
                 ));

@@ -17,10 +17,12 @@ pub(super) fn check(history: &History) -> Vec<String> {
             Transition::CertifyRecord(certify) => (&certify.record, certify.ordinal),
             _ => continue,
         };
-        let (conversation, record) = (row.conversation_id, row.record_hash);
+        let conversation = row.conversation_id;
+        let record = row.record_hash;
         let (first, known) = *slots.entry((conversation, ordinal)).or_insert((member, record));
         if known != record {
-            let (one, other) = (short(&known), short(&record));
+            let one = short(&known);
+            let other = short(&record);
             found.push(format!(
                 "record {ordinal} is {one} at {first} and {other} at {member}"
             ));

@@ -117,7 +117,8 @@ fn lacking(
 
 fn of_moved_lock(history: &History, supersede: &SupersedeLock) -> Option<String> {
     let members = members_of(history, &supersede.lock.conversation_id)?;
-    let (signers, action) = (supersede.certificate.len(), short(&supersede.lock.action_hash));
+    let signers = supersede.certificate.len();
+    let action = short(&supersede.lock.action_hash);
     (signers < quorum(members.len())).then(|| format!("the lock moves to {action} with {signers} signatures"))
 }
 

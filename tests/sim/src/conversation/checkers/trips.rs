@@ -45,7 +45,8 @@ pub(super) fn check(history: &History) -> Vec<String> {
 }
 
 fn posts(history: &History, trip_us: u64) -> Vec<Post> {
-    let (mut posts, mut bound) = (Vec::new(), BTreeMap::new());
+    let mut posts = Vec::new();
+    let mut bound = BTreeMap::new();
     for happened in &history.events {
         match &happened.event {
             Event::Bound { request, .. } => {
@@ -88,7 +89,8 @@ fn check_post(history: &History, post: &Post, trip_us: u64) -> Vec<String> {
         // A late receipt takes two trips. An author that has measured no trip yet asks again before it comes.
         (true, _) => (5, 6),
     };
-    let (taken_ms, expected_ms) = ((post.sent_us - post.bound_us) / MS, trips * trip_us / MS);
+    let taken_ms = (post.sent_us - post.bound_us) / MS;
+    let expected_ms = trips * trip_us / MS;
     if taken_ms != expected_ms {
         report(format!(
             "takes {taken_ms} ms, and {trips} trips are {expected_ms}"
@@ -109,7 +111,8 @@ fn check_post(history: &History, post: &Post, trip_us: u64) -> Vec<String> {
     if !is_first && !members.iter().all(has_text) {
         report("is not shown within a trip and a half".to_owned());
     }
-    let (mut publishes, mut commits) = (0, vec![0; history.agents.len()]);
+    let mut publishes = 0;
+    let mut commits = vec![0; history.agents.len()];
     let acknowledges = |transition| matches!(transition, &Transition::AcknowledgeDelivery(_));
     for happened in &history.events[..history.exact_until] {
         match &happened.event {

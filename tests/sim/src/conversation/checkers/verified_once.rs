@@ -20,7 +20,8 @@ pub(super) fn check(history: &History) -> Vec<String> {
             continue;
         };
         // A start that falls back verifies more than the full check alone.
-        let (usual, full) = (trial.usual.verified, trial.full.verified);
+        let usual = trial.usual.verified;
+        let full = trial.full.verified;
         if usual + covered_statements > full {
             found.push(format!(
                 "{trial} verifies {usual} signatures of {full}, although MACs cover {covered_statements}"

@@ -133,10 +133,8 @@ impl World {
         let Some(host) = self.host.as_ref().filter(|_| self.is_notified(AGENT, envelope)) else {
             return;
         };
-        let (delays_us, log) = (
-            host.webhooks.delays_us(&self.random),
-            self.router.log(&envelope.topic),
-        );
+        let delays_us = host.webhooks.delays_us(&self.random);
+        let log = self.router.log(&envelope.topic);
         let entries = log.iter().flat_map(|log| &log.entries);
         let entry = entries.rev().find(|entry| *entry.data == *envelope.data);
         let new_envelope = new_envelope(&envelope.topic, entry.map_or(0, |entry| entry.position));
@@ -190,7 +188,8 @@ impl World {
         let listed = self.lazy_engine().summaries(&Key::of("topic"), u32::MAX);
         for summary in listed.expect("the summaries are sound").0 {
             let topic = topic_of(&summary).expect("the index has only summaries with a topic");
-            let (this, read_to) = (&mut self.members[AGENT], summary.read_to);
+            let this = &mut self.members[AGENT];
+            let read_to = summary.read_to;
             this.subscribed.insert(topic.clone());
             let newest = self.router.log(&topic).and_then(|log| log.entries.back());
             let position = if read_to.instance == Some(self.router.instance()) {
@@ -208,7 +207,8 @@ impl World {
     }
 
     fn close(&mut self) {
-        let (life, step) = (self.members[AGENT].life, self.with_heads(Engine::unload_all));
+        let life = self.members[AGENT].life;
+        let step = self.with_heads(Engine::unload_all);
         self.members[AGENT].batch.add(step);
         self.members[AGENT].batch.hurry();
         let step = self.end_batch(AGENT);
@@ -231,7 +231,8 @@ impl World {
         &mut self,
         act: fn(&mut Engine, &dyn ShellState, Context<'_>) -> Step,
     ) -> Step {
-        let (now_us, this) = (self.now_us, &mut self.members[AGENT]);
+        let now_us = self.now_us;
+        let this = &mut self.members[AGENT];
         let read = this.readers.values().filter(|reader| {
             let next = self
                 .router

@@ -52,7 +52,9 @@ impl World {
             return;
         }
         let Some((twin, _)) = self.open_twin() else { return };
-        let (lazy, summaries, mut pairs) = (self.lazy_engine(), self.summaries(), Vec::new());
+        let lazy = self.lazy_engine();
+        let summaries = self.summaries();
+        let mut pairs = Vec::new();
         // An entry keeps its charges until its next load, even if its beginner has become known or blocked. In a known
         // agent's group, the same goes for each author.
         let is_of_known = |charge: &UsageRow| {
@@ -65,7 +67,8 @@ impl World {
         };
         let are_booked = summaries.iter().all(is_booked);
         for known in &self.history.conversations {
-            let (id, name) = (&known.id, short(&known.id));
+            let id = &known.id;
+            let name = short(&known.id);
             let summary = summaries.iter().find(|row| row.conversation_id == *id);
             let counts = |view: Option<(u64, u64)>| format!("{view:?}");
             let stored = summary.and_then(|row| Some((row.records?, row.unfinished)));
@@ -124,9 +127,12 @@ impl World {
 
     fn work_of_twin(&mut self) -> Option<Vec<(ConversationId, &'static str)>> {
         let (mut twin, opened) = self.open_twin()?;
-        let (router_instance_id, this) = (self.router.instance(), &self.members[AGENT]);
+        let router_instance_id = self.router.instance();
+        let this = &self.members[AGENT];
         let mut inputs = VecDeque::from([Input::RouterInstance { router_instance_id }]);
-        let (mut next, mut found, randomness) = (Some(opened), Vec::new(), &mut Bytes::new(0));
+        let mut next = Some(opened);
+        let mut found = Vec::new();
+        let randomness = &mut Bytes::new(0);
         while let Some(step) = next {
             found.extend(step.transitions.iter().filter_map(work_in));
             for effect in step.effects {

@@ -93,7 +93,8 @@ pub(super) struct Editor<'a> {
 impl Editor<'_> {
     /// Changes a record, its conversation's MAC or both. Sometimes does that twice.
     pub(super) fn damage(&self, mut rows: Snapshot) -> (Snapshot, Condition) {
-        let (random, mut edits) = (&self.vandal.random, Vec::new());
+        let random = &self.vandal.random;
+        let mut edits = Vec::new();
         for _ in 0..=u8::from(random.chance(150)) {
             let record = if !self.covered.is_empty() && random.chance(600) {
                 *random.pick(self.covered)
@@ -123,7 +124,8 @@ impl Editor<'_> {
     }
 
     fn edit_record(&self, edit: RecordEdit, mut record: CertifiedRecordRow, rows: &mut Snapshot) {
-        let (random, key) = (&self.vandal.random, record.key());
+        let random = &self.vandal.random;
+        let key = record.key();
         let theirs = self.others.iter().find(|theirs| theirs.key() == key);
         let theirs = theirs.unwrap_or(&record).clone();
         let packed = &mut record.packed;
@@ -177,7 +179,8 @@ impl Editor<'_> {
 
     /// Returns how many records the new MAC claims, or `None` if an earlier edit has spoilt its row.
     fn edit_mac(&self, edit: MacEdit, record: &CertifiedRecordRow, rows: &mut Snapshot) -> Option<u64> {
-        let (random, id) = (&self.vandal.random, record.conversation_id);
+        let random = &self.vandal.random;
+        let id = record.conversation_id;
         let mut state: ConversationStateRow = rows.row(&Key::of(id)).ok()??;
         match edit {
             MacEdit::FlipTag => {
@@ -214,7 +217,8 @@ impl Editor<'_> {
         let is_true = |(found, own): (&CertifiedRecordRow, &CertifiedRecordRow)| {
             let theirs = self.others.iter().find(|theirs| theirs.key() == own.key());
             let holders = [&own.packed, &theirs.unwrap_or(own).packed];
-            let (signatures, votes) = (&found.packed.signatures, &found.packed.votes);
+            let signatures = &found.packed.signatures;
+            let votes = &found.packed.votes;
             (found.key(), found.record_hash, found.anchor_hash)
                 == (own.key(), own.record_hash, own.anchor_hash)
                 && found.packed.action == own.packed.action

@@ -119,10 +119,8 @@ impl World {
         let Some(vandal) = self.vandal.as_mut().filter(|_| self.history.honest[member]) else {
             return;
         };
-        let (local, rows) = (
-            self.members[member].local(),
-            self.members[member].store.snapshot(),
-        );
+        let local = self.members[member].local();
+        let rows = self.members[member].store.snapshot();
         let records: Vec<CertifiedRecordRow> = rows.rows().expect("a store's own rows decode");
         let states: Vec<ConversationStateRow> = rows.rows().expect("a store's own rows decode");
         let tried = (member, records.len());
@@ -138,7 +136,8 @@ impl World {
             own.any(|state| record.ordinal < state.mac.records)
         };
         let covered: Vec<_> = records.iter().filter(is_covered).collect();
-        let (at_us, now_ms) = (self.now_us, self.members[member].clock(self.now_us));
+        let at_us = self.now_us;
+        let now_ms = self.members[member].clock(self.now_us);
         let mut try_with = |rows: &Snapshot, condition| {
             // The cache of decoded messages spares the second start a few verifications. That must not be the full check.
             let [full, usual] = [true, false].map(|verify_all| {
@@ -184,7 +183,8 @@ fn soundness(states: &[ConversationStateRow], covered: &[&CertifiedRecordRow]) -
 }
 
 fn start(local: Local, rows: &Snapshot, now_ms: u64) -> Start {
-    let (verified, signed) = (hook::verifications(), hook::signatures());
+    let verified = hook::verifications();
+    let signed = hook::signatures();
     let randomness = &mut Bytes::new(0);
     let verdict = match Engine::open(local, rows, Context { now_ms, randomness }) {
         Ok((engine, step)) => Verdict::Opened {

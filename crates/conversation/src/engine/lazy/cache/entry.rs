@@ -216,7 +216,8 @@ impl CacheEntry {
 
     /// Decides whether the conversation is evicted at the end of this batch, and if so, when it is due again.
     pub(crate) fn plan_eviction(&mut self, facts: ConversationFacts, pressure: Pressure, now_ms: u64) {
-        let (cached_ms, unused_ms) = (now_ms.abs_diff(self.loaded_ms), now_ms.abs_diff(self.used_ms));
+        let cached_ms = now_ms.abs_diff(self.loaded_ms);
+        let unused_ms = now_ms.abs_diff(self.used_ms);
         self.is_pinned = facts.is_pinned;
         let is_caught_up = !facts.has_feed || (facts.head.is_some() && self.read_to.is_subscribed);
         let is_done = is_caught_up && !facts.is_sending;

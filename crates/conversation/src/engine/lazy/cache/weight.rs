@@ -40,7 +40,8 @@ pub(super) fn overflow(entries: &LiteMap<ConversationId, CacheEntry>) -> Vec<Con
         }
     }
     conclave_crypto::sort::by_key(&mut weighed, |(rank, ..)| *rank);
-    let (mut kept_bytes, mut evicted) = (0, Vec::new());
+    let mut kept_bytes = 0;
+    let mut evicted = Vec::new();
     for (_, bytes, id) in weighed {
         if kept_bytes < CACHED_NOTICE_BYTES_MAX {
             kept_bytes += bytes;

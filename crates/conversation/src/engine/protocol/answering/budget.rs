@@ -118,8 +118,10 @@ mod tests {
 
     #[test]
     fn an_agent_that_empties_the_pool_leaves_every_other_agent_its_own_budget() {
-        let (mallory, bob) = (AgentId::from_bytes([1; 16]), AgentId::from_bytes([2; 16]));
-        let (mut budget, mut bytes) = (AnswerBudget::default(), 0);
+        let mallory = AgentId::from_bytes([1; 16]);
+        let bob = AgentId::from_bytes([2; 16]);
+        let mut budget = AnswerBudget::default();
+        let mut bytes = 0;
         while budget.wait_ms(Asker::First(mallory), 0) == 0 {
             budget.charge(Asker::First(mallory), 1 << 20, 0);
             bytes += 1 << 20;

@@ -89,7 +89,8 @@ impl Answering {
         budget: &mut AnswerBudget,
         now_ms: u64,
     ) -> Result<Answer, Ignored> {
-        let (request, position) = (verified.value(), verified.position());
+        let request = verified.value();
+        let position = verified.position();
         let sender = request.requester_agent_id;
         let requester = self.requesters.entry(sender).or_insert(Requester::new(now_ms));
         if let Phase::Reading { page, queued } = &mut requester.phase {

@@ -45,7 +45,8 @@ impl Intents {
 
     /// The member for whose post the oldest post waits.
     pub(crate) fn awaited_author(&self) -> Option<AgentId> {
-        let (dependency, oldest) = (self.dependency?, self.unfinished.front()?);
+        let dependency = self.dependency?;
+        let oldest = self.unfinished.front()?;
         (dependency.post_id == oldest.intent.post_id).then_some(dependency.behind)
     }
 
@@ -77,7 +78,8 @@ impl Intents {
     /// Remembers the key of a post, finished or not, if it has one. Returns false if another post had that key.
     #[must_use]
     pub(crate) fn add_key(&mut self, key: Option<SendKey>, intent: &PostIntent) -> bool {
-        let (post_id, version) = (intent.post_id, intent.sharness_version);
+        let post_id = intent.post_id;
+        let version = intent.sharness_version;
         key.is_none_or(|key| self.add_keyed(key, KeyedPost { post_id, version }))
     }
 
@@ -100,7 +102,8 @@ impl Intents {
         chain: &Chain,
         builder: &mut StepBuilder<'_>,
     ) -> Result<bool, SendError> {
-        let (conversation_id, post_id) = (asked.conversation_id, asked.post_id);
+        let conversation_id = asked.conversation_id;
+        let post_id = asked.post_id;
         let differs = SendError::PostDiffers { post_id };
         if let Some(made) = chain.post(asked.author_agent_id, post_id) {
             let link = chain.link(made.ordinal).filter(|_| made.intent == asked.hash());
@@ -138,7 +141,8 @@ impl Intents {
         record_hash: RecordHash,
         builder: &mut StepBuilder<'_>,
     ) {
-        let (conversation_id, post_id) = (post.conversation_id, post.post_id);
+        let conversation_id = post.conversation_id;
+        let post_id = post.post_id;
         let index = self
             .posts()
             .position(|own| own.post_id == post_id && own.author_agent_id == post.author_agent_id);
@@ -158,7 +162,8 @@ impl Intents {
     /// Answers every waiting send with `DeliveryPending`. The posts continue.
     pub(crate) fn stop_waiting(&mut self, builder: &mut StepBuilder<'_>) {
         for post in &mut self.unfinished {
-            let (id, post_id) = (post.intent.conversation_id, post.intent.post_id);
+            let id = post.intent.conversation_id;
+            let post_id = post.intent.post_id;
             for request_id in std::mem::take(&mut post.waiting) {
                 let pending = Err(SendError::DeliveryPending { post_id });
                 answer(id, request_id, pending, builder);

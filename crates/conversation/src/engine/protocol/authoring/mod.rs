@@ -191,7 +191,8 @@ pub(super) fn action_at_head(
     chain: &Chain,
     membership: &Membership,
 ) -> Option<ActionCore> {
-    let (post_intent_hash, anchor) = (intent.hash(), chain.current_anchor());
+    let post_intent_hash = intent.hash();
+    let anchor = chain.current_anchor();
     Some(match chain.head() {
         None => {
             let RouterAnchor::Genesis(anchor) = anchor.value() else {

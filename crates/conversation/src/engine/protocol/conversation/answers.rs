@@ -32,7 +32,8 @@ impl Conversation {
         if shared.outbox.answers_pending(&conversation_id, &sender) >= ANSWERS_PENDING_PER_MEMBER_MAX {
             return Err(Ignored::TooManyAnswers);
         }
-        let (known_items, budget) = (self.items_known_to(&sender), &mut shared.answer_budget);
+        let known_items = self.items_known_to(&sender);
+        let budget = &mut shared.answer_budget;
         match self
             .answering
             .on_request(&verified, known_items, &self.chain, budget, builder.now_ms)?

@@ -101,7 +101,8 @@ impl Conversation {
 
     /// The reason to re-anchor, if the chain is anchored to another Router instance than the current one.
     pub(super) fn instance_change(&self, shared: &Shared) -> Option<RecoveryReason> {
-        let (anchored, current) = (self.chain.instance(), shared.instance?);
+        let anchored = self.chain.instance();
+        let current = shared.instance?;
         (anchored != current).then_some(RecoveryReason::RouterInstanceChanged { anchored, current })
     }
 

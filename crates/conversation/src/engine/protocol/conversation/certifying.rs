@@ -51,7 +51,8 @@ impl Conversation {
         locked.report(Stage::ActionComplete, builder);
         // The lock may have come with the certificate, and not from a proposal.
         shared.tell(&self.membership, Fact::Locked);
-        let (action_hash, record_hash) = (*locked.record().action_hash(), *locked.record().hash());
+        let action_hash = *locked.record().action_hash();
+        let record_hash = *locked.record().hash();
         builder.commit(StageRecord {
             record: locked.staged_row(),
             obligation: ObligationRow {
@@ -118,7 +119,8 @@ impl Conversation {
             received_whole || action.is_staged(),
             "only a staged record is promoted"
         );
-        let (record, ordinal) = (certified.record(), self.chain.records());
+        let record = certified.record();
+        let ordinal = self.chain.records();
         builder.commit(CertifyRecord {
             record: action.staged_row(),
             ordinal,
@@ -130,7 +132,8 @@ impl Conversation {
         action.report(Stage::Certified { ordinal }, builder);
         builder.step.effects.extend(delivery);
 
-        let (post, record_hash) = (record.core().post_intent(), *record.hash());
+        let post = record.core().post_intent();
+        let record_hash = *record.hash();
         self.chain.push_record(
             &record.core().to_action(),
             record_hash,
@@ -181,7 +184,8 @@ impl Conversation {
         if *record.author() == shared.local_id {
             return Some((Completion::LocalPost, None));
         }
-        let (post, ordinal) = (record.core().post_intent(), self.chain.records());
+        let post = record.core().post_intent();
+        let ordinal = self.chain.records();
         let message = shared
             .deliveries
             .message(post, ordinal, &self.membership, shared.local_id)?;

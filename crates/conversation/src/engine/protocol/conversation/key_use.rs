@@ -17,7 +17,8 @@ pub(crate) fn proves_other_use(
     conversation: Option<&Conversation>,
     shared: &mut Shared,
 ) -> bool {
-    let (id, local_id) = (membership.conversation_id(), shared.local_id);
+    let id = membership.conversation_id();
+    let local_id = shared.local_id;
     let is_foreign = |post: &PostIntent| {
         post.author_agent_id == local_id
             && post.conversation_id == *id

@@ -159,7 +159,8 @@ impl Conversation {
         shared: &Shared,
         builder: &mut StepBuilder<'_>,
     ) -> Result<Option<HeadMessage>, Ignored> {
-        let (membership, key) = (&self.membership, &shared.local.key);
+        let membership = &self.membership;
+        let key = &shared.local.key;
         let reply = self
             .heads
             .on_message(message, membership, shared.local_id, builder);
@@ -168,7 +169,8 @@ impl Conversation {
             Reply::Marker(random) => Some(HeadMessage::Marker(random)),
             Reply::Statement { .. } if !self.is_recovered() => return Err(Ignored::NotRecovered),
             Reply::Statement { time_ms } => {
-                let (head, pending) = (self.certified_head(), self.pending_posts());
+                let head = self.certified_head();
+                let pending = self.pending_posts();
                 HeadStatement::sign(HeadRole::Confirmer, membership, head, pending, time_ms, key)
                     .map(HeadMessage::Answer)
             }

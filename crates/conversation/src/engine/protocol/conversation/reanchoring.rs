@@ -166,7 +166,8 @@ impl Conversation {
         let (Some(run), Some(instance)) = (self.recovery.run(), shared.instance) else {
             return Err(Ignored::NotRecovering);
         };
-        let (voter, has_staged) = (*vote.signer(), self.is_staged());
+        let voter = *vote.signer();
+        let has_staged = self.is_staged();
         let vote_use = self
             .candidates
             .on_vote(body, run, instance, &self.chain, has_staged)?;

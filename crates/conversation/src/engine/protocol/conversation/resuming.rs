@@ -49,7 +49,8 @@ impl Conversation {
 
     /// Goes on where a restart interrupted the conversation.
     pub(super) fn resume(&mut self, resume: &Resume, shared: &mut Shared, builder: &mut StepBuilder<'_>) {
-        let (found, sleeps) = (self.lock_progress(), shared.local.sleeps());
+        let found = self.lock_progress();
+        let sleeps = shared.local.sleeps();
         // A lock is stored with the signature's envelope, which stays in the outbox until it is on the topic.
         if sleeps && found.is_some() {
             self.send_owed(resume, shared, builder);

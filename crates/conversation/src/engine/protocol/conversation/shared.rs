@@ -255,7 +255,8 @@ impl Shared {
             }
         };
         let hinted = HintedMessage::of(message.encoded(), &seal, &plaintext, membership);
-        let (conversation_id, bytes) = (*membership.conversation_id(), hinted.published_bytes_max());
+        let conversation_id = *membership.conversation_id();
+        let bytes = hinted.published_bytes_max();
         let outbound = self.outbox.enqueue(
             conversation_id,
             message.into_encoded(),

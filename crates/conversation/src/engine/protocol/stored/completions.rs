@@ -51,7 +51,8 @@ impl Completions {
             Origin::Local(key) => {
                 require(row, is_local, "a certified remote post has no delivery")?;
                 self.local_posts += 1;
-                let (post_id, version) = (outline.facts.post_id, outline.version);
+                let post_id = outline.facts.post_id;
+                let version = outline.version;
                 let is_unique = key
                     .clone()
                     .is_none_or(|key| intents.add_keyed(key, KeyedPost { post_id, version }));

@@ -233,7 +233,8 @@ fn load_lock(
         chain.post(post.author_agent_id, post.post_id).is_none(),
         "a certified record already has the post id of the locked action",
     )?;
-    let (staged_key, about_record) = (key.clone().with(*record.hash()), record.durability_subject());
+    let staged_key = key.clone().with(*record.hash());
+    let about_record = record.durability_subject();
     progress.set_signatures(load_evidence(rows, record.action_subject(), membership, trust)?);
     if let Some(staged) = rows.row::<StagedRecordRow>(&staged_key)? {
         load_record(&staged, membership)?;

@@ -75,7 +75,8 @@ pub(crate) fn pack_statement(evidence: &VerifiedEvidence, membership: &Membershi
     let index = membership
         .index_of(evidence.signer())
         .expect("verified evidence is a member's");
-    let (card, message) = (&membership.cards()[index], evidence.encoded());
+    let card = &membership.cards()[index];
+    let message = evidence.encoded();
     let signature = *message.signature().as_bytes();
     let rebuilt = claim_about(evidence.subject())
         .and_then(|claim| rebuild_evidence(&claim.statement(card, membership), card, signature));

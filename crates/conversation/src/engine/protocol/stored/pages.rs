@@ -55,7 +55,8 @@ pub(crate) fn verify_page(
     membership: &Membership,
     trust: &mut Trust<'_>,
 ) -> Result<Option<RecordPageRow>, Corruption> {
-    let (conversation_id, first) = (*membership.conversation_id(), number * PAGE_RECORDS);
+    let conversation_id = *membership.conversation_id();
+    let first = number * PAGE_RECORDS;
     let record =
         |ordinal| rows.required::<CertifiedRecordRow>(&CertifiedRecordRow::key_of(conversation_id, ordinal));
     let stored: Option<RecordPageRow> = rows.row(&RecordPageRow::key_of(conversation_id, number))?;

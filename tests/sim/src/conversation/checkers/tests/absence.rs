@@ -38,7 +38,8 @@ fn members_sign_different_proposals_only_with_a_liar() {
     let mut history = quiet(4);
     for (member, number) in [(0, 11), (3, 12)] {
         history.knows(number, member, Some(10));
-        let (signer, action) = (history.agents[member], action(number));
+        let signer = history.agents[member];
+        let action = action(number);
         history.says(member, Said::Signature { signer, action });
     }
     assert!(refuses(one_lock::check, &history));

@@ -7,7 +7,8 @@ fn an_idle_conversation_sends_only_after_an_envelope() {
     for is_written_to in [false, true] {
         let mut history = quiet(2);
         history.lazy = Some(0);
-        let (conversation, is_done) = (CONVERSATION, true);
+        let conversation = CONVERSATION;
+        let is_done = true;
         history.push(
             0,
             0,
@@ -18,7 +19,8 @@ fn an_idle_conversation_sends_only_after_an_envelope() {
         );
         history.push(0, 0, Event::Loaded(conversation));
         if is_written_to {
-            let (feed, instance) = (Feed::Conversation(conversation), router_instance(0));
+            let feed = Feed::Conversation(conversation);
+            let instance = router_instance(0);
             history.push(
                 0,
                 0,
@@ -37,10 +39,13 @@ fn an_idle_conversation_sends_only_after_an_envelope() {
 #[test]
 fn whatever_a_whole_start_finds_is_reported() {
     let mut history = quiet(2);
-    let (what, lazy, whole) = ("a lock".into(), "absent".into(), "held".into());
+    let what = "a lock".into();
+    let lazy = "absent".into();
+    let whole = "held".into();
     history.push(0, 0, Event::Differs { what, lazy, whole });
     assert!(refuses(same_as_start::check, &history) && !refuses(nothing_due::check, &history));
-    let (conversation, work) = (CONVERSATION, "sign");
+    let conversation = CONVERSATION;
+    let work = "sign";
     history.push(0, 0, Event::Overlooked { conversation, work });
     assert!(refuses(nothing_due::check, &history));
 }

@@ -72,7 +72,8 @@ impl History {
     /// Adds the action and record `number`, by `author`, following the record `previous`.
     fn knows(&mut self, number: u8, author: usize, previous: Option<u8>) {
         let slot = slot(previous);
-        let (author, post) = (self.agents[author], post(number));
+        let author = self.agents[author];
+        let post = post(number);
         self.actions.insert(action(number), Action { slot, author, post });
         self.records.insert(record(number), (action(number), slot));
     }
@@ -446,7 +447,8 @@ fn what_is_unfinished_and_what_is_broken_is_refused() {
         .unfinished
         .insert(CONVERSATION, vec!["0 is down".to_owned()]);
     assert!(refuses(progress::check, &history));
-    let (what, text) = ("startup", String::new());
+    let what = "startup";
+    let text = String::new();
     history.push(0, 0, Event::Broken { what, text });
     assert!(refuses(unbroken::check, &history));
 }
@@ -492,7 +494,9 @@ fn posts_certified_in_another_order_than_they_were_bound_are_refused() {
     for (bound, is_refused) in [([10, 11], false), ([11, 10], true)] {
         let mut history = good();
         for number in bound {
-            let (request, post, text) = (RequestId(number.into()), post(number), String::new());
+            let request = RequestId(number.into());
+            let post = post(number);
+            let text = String::new();
             history.push(0, 0, Event::Bound { request, post, text });
         }
         history.applies(0, 10, 0, &[0, 1]);

@@ -16,7 +16,8 @@ use crate::conversation::{
 
 impl History {
     fn reads(&mut self, member: usize, topic: u8) {
-        let (conversation, topic) = (CONVERSATION, vec![topic]);
+        let conversation = CONVERSATION;
+        let topic = vec![topic];
         self.end.topics.insert((conversation, member), topic.clone());
         self.push(0, member, Event::Reads { conversation, topic });
     }
@@ -27,7 +28,8 @@ fn signed() -> History {
     let mut history = good();
     history.reads(0, 1);
     history.reads(1, 1);
-    let (signer, action) = (history.agents[1], action(10));
+    let signer = history.agents[1];
+    let action = action(10);
     history.says(1, Said::Signature { signer, action });
     history
 }
@@ -46,7 +48,8 @@ fn a_vote_for_a_genesis_is_refused_while_a_member_reads_another_topic() {
     for topic in [1, 2] {
         let mut history = signed();
         history.reads(0, topic);
-        let (signer, record) = (history.agents[1], record(10));
+        let signer = history.agents[1];
+        let record = record(10);
         history.says(1, Said::Vote { signer, record });
         assert_eq!(refuses(one_topic::check, &history), topic == 2);
     }
@@ -56,7 +59,8 @@ fn a_vote_for_a_genesis_is_refused_while_a_member_reads_another_topic() {
 fn a_topic_that_is_changed_left_or_shared_after_signing_is_refused() {
     assert_finds(kept_topic::check, |history| history.reads(1, 2));
     assert_finds(kept_topic::check, |history| history.end.topics.clear());
-    let (conversation, topic) = (ConversationId::from_bytes([9; 32]), vec![1]);
+    let conversation = ConversationId::from_bytes([9; 32]);
+    let topic = vec![1];
     assert_finds(kept_topic::check, |history| {
         history.push(0, 1, Event::Reads { conversation, topic })
     });
@@ -130,7 +134,9 @@ fn a_slow_post_among_friends_is_refused() {
     for seconds in [1, 2] {
         let mut history = quiet(2);
         (history.is_exact, history.are_friends) = (true, true);
-        let (request, post, text) = (RequestId(1), post(10), String::new());
+        let request = RequestId(1);
+        let post = post(10);
+        let text = String::new();
         history.push(0, 0, Event::Bound { request, post, text });
         let result = Ok(SentPost {
             conversation_id: CONVERSATION,
@@ -155,7 +161,8 @@ fn only_the_outdated_twin_gives_up_its_key_and_it_does_so_for_good() {
         for (member, event) in events {
             history.push(0, member, event);
         }
-        let (outdated, events) = (vec![0], std::mem::take(&mut history.events));
+        let outdated = vec![0];
+        let events = std::mem::take(&mut history.events);
         history.copied = Some(Copied { outdated, events });
         assert_eq!(refuses(key_use::check, &history), is_refused);
     }

@@ -10,7 +10,8 @@ use crate::conversation::world::SECOND;
 
 #[test]
 fn a_message_is_completed_only_after_the_router_accepted_it() {
-    let (mut history, outbound_id) = (quiet(2), MessageId::from_bytes([1; 16]));
+    let mut history = quiet(2);
+    let outbound_id = MessageId::from_bytes([1; 16]);
     history.push(0, 0, Event::Ordered(outbound_id));
     history.makes_durable(
         0,
@@ -29,7 +30,8 @@ fn a_message_is_completed_only_after_the_router_accepted_it() {
 #[test]
 fn a_later_post_may_not_take_another_trip_publish_or_commit_and_is_shown_after_one_trip() {
     let is_refused = |trips: u64, publishes, commits, shown_trips: u64| {
-        let (mut history, request) = (quiet(2), RequestId(1));
+        let mut history = quiet(2);
+        let request = RequestId(1);
         history.trip_us = Some(SECOND);
         history.knows(11, 0, Some(10));
         history.push(
